@@ -39,7 +39,7 @@ paths:
       summary: Acquire a key
       description: |
         With `wait`, a request that cannot be granted joins the queue. The answer comes when the request is granted or the
-        wait is over. If neither happens within `poll`, the answer is 202: send the same body again to go on waiting.
+        wait times out. If neither happens within `poll`, the answer is 202: send the same body again to keep waiting.
 
         If the answer is lost, send the same body again, to any node: the run gets the lock that it may already have. With `ttl`,
         count the lease from before you sent the request, and keep the session alive. docs/HTTP.md has complete programs.
@@ -110,7 +110,7 @@ paths:
       tags: [keys]
       operationId: breakKey
       summary: Take a hold away from its run, as an operator
-      description: Also lifts a persistent hold, opens a name that min_hold keeps closed, or takes a waiting request out of the queue. A lock delay alone cannot be broken
+      description: Also lifts a persistent hold, unblocks a name that min_hold blocks, or takes a waiting request out of the queue. A lock delay alone cannot be broken
       requestBody:
         required: true
         content:
@@ -286,7 +286,7 @@ paths:
       tags: [locks]
       operationId: breakLock
       summary: Take a hold away from its run, as an operator
-      description: Also lifts a persistent hold, opens a name that min_hold keeps closed, or takes a waiting request out of the queue. A lock delay alone cannot be broken
+      description: Also lifts a persistent hold, unblocks a name that min_hold blocks, or takes a waiting request out of the queue. A lock delay alone cannot be broken
       requestBody:
         required: true
         content:
@@ -391,7 +391,7 @@ paths:
       tags: [locks]
       operationId: promoteRequest
       summary: Put a waiting request ahead of all ordinary ones
-      description: It stays behind the requests that went first before it, and ends no hold. Needs the rule break for all its names, and level 3
+      description: It stays behind the requests that went first before it, and ends no hold. Needs break permission for all its names, and level 3
       requestBody:
         required: true
         content:
@@ -417,10 +417,10 @@ paths:
     post:
       tags: [locks]
       operationId: setFreeze
-      summary: Keep new work from a reference and from all below it
+      summary: Block new work on a reference and everything below it
       description: |
-        The freeze stands at once, whatever is held or waits, and also on a cluster that is restored and not yet thawed. Holders
-        stay, and GET /v1/work lists them. Send `id`, so that you can repeat the request. Needs the rule break, and level 4.
+        The freeze takes effect at once, whatever is held or queued, even on a cluster that is restored and not yet thawed. Holders
+        stay, and GET /v1/work lists them. Send `id`, so that you can repeat the request. Needs break permission, and level 4.
       requestBody:
         required: true
         content:
@@ -428,7 +428,7 @@ paths:
             schema: {$ref: '#/components/schemas/FreezeSet'}
       responses:
         "200":
-          description: The freeze stands.
+          description: The freeze is in effect.
           headers: *headers
           content:
             application/json:
@@ -449,7 +449,7 @@ paths:
       summary: Remove a freeze of any user
       description: |
         Without `id` and `all`, it removes the only freeze on the reference, or is refused as `several_freezes`. Freezes above and
-        below the reference stay. Needs the rule break, and level 4.
+        below the reference stay. Needs break permission, and level 4.
       requestBody:
         required: true
         content:
@@ -479,7 +479,7 @@ paths:
       description: The list shows each freeze that covers a name that the caller may read
       parameters:
         - {name: ref, in: query, description: 'Only the freezes on this reference, above it and below it', schema: {type: string, minLength: 1}}
-        - {name: after, in: query, description: Only entries after this one. Send `next` of the page before, schema: {type: string, maxLength: 642}}
+        - {name: after, in: query, description: Only entries after this one. Use `next` from the previous page, schema: {type: string, maxLength: 642}}
         - $ref: '#/components/parameters/Limit'
         - $ref: '#/components/parameters/Consistency'
       responses:
@@ -524,7 +524,7 @@ paths:
       tags: [locks]
       operationId: setResource
       summary: Add a resource, or replace all its labels
-      description: A waiting request that matches gets it at once. Needs the rule break, and level 3
+      description: A waiting request that matches gets it at once. Needs break permission, and level 3
       requestBody:
         required: true
         content:
@@ -532,7 +532,7 @@ paths:
             schema: {$ref: '#/components/schemas/ResourceSet'}
       responses:
         "200":
-          description: The resource is as wanted.
+          description: The resource is in the requested state.
           headers: *headers
           content:
             application/json:
@@ -551,7 +551,7 @@ paths:
       tags: [locks]
       operationId: removeResource
       summary: Remove a resource
-      description: Its holds stay. Send no labels. Needs the rule break, and level 3
+      description: Its holds stay. Send no labels. Needs break permission, and level 3
       requestBody:
         required: true
         content:
@@ -559,7 +559,7 @@ paths:
             schema: {$ref: '#/components/schemas/ResourceSet'}
       responses:
         "200":
-          description: The resource is as wanted.
+          description: The resource is in the requested state.
           headers: *headers
           content:
             application/json:
@@ -577,7 +577,7 @@ paths:
     get:
       tags: [locks]
       operationId: listResources
-      summary: List resources with their labels and states, and those who wait for them
+      summary: List resources with their labels and states, and their waiting requests
       parameters:
         - {name: ref, in: query, description: Only this resource and those below it, schema: {type: string}}
         - {name: where, in: query, description: 'A condition such as `os=android`, `rack!=3` or `ports~=usb`. It may be repeated', schema: {type: string, pattern: '='}}
@@ -644,7 +644,7 @@ paths:
         reference is locked and `ID` has not held it.
 
         A body without `Operation` is that of `force-unlock`. It also breaks the lock that Terraform took with this `ID` as
-        another user, which needs the rule `break`. A lock that was broken before counts as unlocked.
+        another user, which needs `break` permission. A lock that was broken before counts as unlocked.
       x-method-alias: UNLOCK
       parameters:
         - {name: ref, in: query, required: true, schema: {$ref: '#/components/schemas/Reference'}}
@@ -1031,7 +1031,7 @@ paths:
       summary: Renew a session
       description: |
         Send a keepalive every third of the TTL; if it fails, try the next node at once. Count the lease from before you sent the
-        last keepalive that was answered with 200, on a monotonic clock, and end your work before the lease is over.
+        last keepalive that was answered with 200, on a monotonic clock, and stop your work before the lease expires.
         `session_not_found` means that all locks of the session are lost.
       parameters:
         - $ref: '#/components/parameters/SessionPath'
@@ -1122,7 +1122,7 @@ paths:
     post:
       tags: [users]
       operationId: closeAccess
-      summary: Refuse requests without a token, for good
+      summary: Refuse requests without a token, permanently
       requestBody:
         required: false
         content:
@@ -1241,7 +1241,7 @@ paths:
       tags: [users]
       operationId: removeUser
       summary: Remove a user
-      description: The user's sessions expire. Holds without a session stay until they are broken, or their hold_for is over
+      description: The user's sessions expire. Holds without a session stay until they are broken, or their hold_for expires
       parameters:
         - $ref: '#/components/parameters/UserPath'
       responses:
@@ -1379,7 +1379,7 @@ paths:
       summary: Transfer leadership to another node
       description: >-
         Only a voter that has caught up can become the leader; for another member the answer is 503.
-        A new leader first serves for a second. Sessions, waits and lock delays go on from where they were.
+        A new leader first serves for a second. Sessions, waits and lock delays continue from where they were.
         The answer is 503 if a member other than `to` wins the election. Without `to`, it is 503 if the former leader wins.
       requestBody:
         required: false
@@ -1601,7 +1601,7 @@ paths:
     post:
       tags: [members]
       operationId: removeMembers
-      summary: Remove members for good
+      summary: Remove members permanently
       description: Members stay in the list, as leaving, until their votes are no longer needed
       requestBody:
         required: true
@@ -1754,7 +1754,7 @@ paths:
       operationId: overview
       summary: Search and sort keys and references
       description: >-
-        The node answers from its own lock table, also without a leader, but with 503 until it has caught up once since it started.
+        The node answers from its own lock table, even without a leader, but with 503 until it has caught up once since it started.
         It looks at 30 000 holds, and as many waiting requests and freezes, at most. A reference that the caller may not read is listed
         with its tree holds and tree requests, if they cover a name that the caller may read.
       parameters:
@@ -1846,7 +1846,7 @@ paths:
       operationId: loginLink
       summary: Make a link that opens the web page as the caller
       description: >-
-        The code in the link works at this node, once and for a minute. A new link of the same user ends the one before.
+        The code in the link works at this node, once and for a minute. A new link of the same user revokes the previous one.
       requestBody:
         content:
           application/json:
@@ -1915,7 +1915,7 @@ paths:
       description: >-
         The answer comes at once. It is 500 if the node has hung for about ten seconds, and not because of
         its disk: only a restart helps then. A node without a leader answers 200, and so does a node whose
-        disk stands still. Use this path for a liveness probe.
+        disk has stalled. Use this path for a liveness probe.
       responses:
         "200":
           description: A restart would not help the node.
@@ -1936,8 +1936,8 @@ paths:
         up, or if its disk has stalled; `detail` says which. Wait for 200 before you stop another node.
 
 
-        While all disks stand still, all nodes answer 503, although keepalives and reads still work. A load
-        balancer must go on sending requests then, or holders lose their locks. If it cannot, have it check
+        While all disks are stalled, all nodes answer 503, although keepalives and reads still work. A load
+        balancer must keep sending requests then, or holders lose their locks. If it cannot, have it check
         `/leader`.
       responses:
         "200":
@@ -1956,7 +1956,7 @@ paths:
       security: []
       operationId: isLeader
       summary: Answer 200 on the leader only, for load balancers
-      description: The leader goes on answering 200 while all disks stand still.
+      description: The leader keeps answering 200 while all disks are stalled.
       responses:
         "200":
           description: This node is the leader.
@@ -1987,7 +1987,7 @@ paths:
 components:
   securitySchemes:
     bearer: {type: http, scheme: bearer}
-    basic: {type: http, scheme: basic, description: The token is the password. The name does not count}
+    basic: {type: http, scheme: basic, description: The token is the password. The user name is ignored}
   headers:
     Node: {description: The name of the node that answered, required: true, schema: {type: string, minLength: 1}}
     Index: {description: The log index at which the answer holds, required: true, schema: {type: integer, format: int64, minimum: 0}}
@@ -2007,8 +2007,8 @@ components:
     KeyParam: {name: key, in: query, description: 'Show this key instead of a page of keys. `after` and `limit` then choose a page of its holders and waiting requests', schema: {type: string, minLength: 1, maxLength: 512}}
     RefParam: {name: ref, in: query, description: 'Show this reference instead of a page of references. `after` and `limit` then choose a page of its holders and waiting requests', schema: {type: string, minLength: 1}}
     Prefix: {name: prefix, in: query, description: Only names that begin with this text, schema: {type: string, maxLength: 512}}
-    After: {name: after, in: query, description: Only entries after this one. Send `next` of the page before, schema: {type: string, maxLength: 516}}
-    Limit: {name: limit, in: query, description: 'The size of the page. A page ends early when it has about 128 KiB, so go on until there is no `next`', schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
+    After: {name: after, in: query, description: Only entries after this one. Use `next` from the previous page, schema: {type: string, maxLength: 516}}
+    Limit: {name: limit, in: query, description: 'The size of the page. A page ends early when it has about 128 KiB, so continue until there is no `next`', schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
     Consistency: {name: consistency, in: query, description: '`stale` answers at once from the state of the node that you ask. The header Lockd-Staleness-Ms says how old it may be', schema: {type: string, enum: [linearizable, stale], default: linearizable}}
     EventPrefix: {name: prefix, in: query, description: Only events about names that begin with this text, schema: {type: string, maxLength: 512}}
     Kind: {name: kind, in: query, description: 'Only events of these kinds. Separate them by commas, or repeat the parameter', schema: {type: string}}
@@ -2039,7 +2039,7 @@ components:
               - {$ref: '#/components/schemas/Problem'}
               - {properties: {code: {enum: [forbidden]}}}
     Unauthenticated:
-      description: 'unauthenticated: the request has no token, or the token has ended'
+      description: 'unauthenticated: the request has no token, or the token was revoked'
       headers: *headers
       content:
         application/problem+json:
@@ -2265,17 +2265,17 @@ components:
       description: Fields of an acquire of references that come back in its request, grants and holds. any and hold_for need level 2, also_through, outer_run_id and until_success level 4, build_number level 5, the others level 3
       properties:
         any: {type: integer, minimum: 1, maximum: 64, description: 'Makes the references a pool, of which the run gets this many'}
-        hold_for: {$ref: '#/components/schemas/Duration', description: 'From 1s to 8760h. A persistent hold ends by itself this long after its grant. Not with min_hold'}
+        hold_for: {$ref: '#/components/schemas/Duration', description: 'From 1s to 8760h. A persistent hold expires this long after its grant. Cannot be combined with min_hold'}
         first: {$ref: '#/components/schemas/First'}
         keep_on_failure: {$ref: '#/components/schemas/KeepOnFailure'}
-        through: {$ref: '#/components/schemas/Reference', description: 'The request passes the freezes, tree locks and kept holds on this reference, and your bookings there (rule 25). Needs a reason, and the rule break except for your own tree locks and bookings'}
+        through: {$ref: '#/components/schemas/Reference', description: 'The request passes the freezes, tree locks and kept holds on this reference, and your bookings there (rule 25). Needs a reason, and break permission except for your own tree locks and bookings'}
         also_through: {type: array, maxItems: 15, items: {$ref: '#/components/schemas/Reference'}, description: 'Further references like through, which it needs. In a hold, the two also contain what it has inherited. Reads leave out a reference that covers nothing that you may read'}
         outer_run_id: {$ref: '#/components/schemas/OuterRunId'}
         until_success: {$ref: '#/components/schemas/UntilSuccess'}
         build_number: {$ref: '#/components/schemas/BuildNumber', description: 'The request is refused as `superseded` if the reference was granted with a higher number. Only for one exclusive reference, in a session'}
     OuterRunId: {type: string, maxLength: 128, description: 'Your run for which this one does a part of the work (rule 28). The request passes the freezes that the outer run would pass, and goes ahead of the requests that wait for its holds. Needs level 4'}
     UntilSuccess: {type: boolean, description: 'Only a success (rule 29) leaves the name blocked for the rest of min_hold. Needs min_hold, a hold in a session, and level 4'}
-    First: {type: boolean, description: 'The request goes ahead of all ordinary ones. Needs the rule break, a reason and level 3'}
+    First: {type: boolean, description: 'The request goes ahead of all ordinary ones. Needs break permission, a reason and level 3'}
     KeepOnFailure: {$ref: '#/components/schemas/Duration', description: 'From 1s to 8760h. If the hold is released with a failure or its session expires, the run keeps it for this long, with a new token. Needs level 3'}
     Failure: {type: string, minLength: 1, maxLength: 256, description: Why the work under the hold has failed}
     Kept: {type: boolean, description: 'The hold has outlasted its job: a persistent one has taken its place'}
@@ -2324,7 +2324,7 @@ components:
       required: [changed]
       additionalProperties: false
       properties:
-        changed: {type: boolean, description: False if it was as wanted already}
+        changed: {type: boolean, description: False if it was already in the requested state}
     Resource:
       type: object
       required: [ref, labels, state, holders]
@@ -2340,7 +2340,7 @@ components:
         last_failure: {$ref: '#/components/schemas/Failure'}
         failing: {type: boolean, description: Three or more jobs have failed in a row}
         expect: {$ref: '#/components/schemas/Duration', description: The longest time that may pass without a success}
-        due_at: {$ref: '#/components/schemas/Time', description: When that time is over}
+        due_at: {$ref: '#/components/schemas/Time', description: When the next success is due}
         overdue: {type: boolean, description: 'due_at has passed, or the record is dated in the future'}
     ResourceList:
       type: object
@@ -2357,7 +2357,7 @@ components:
     FrozenBy: {type: array, maxItems: 10, items: {$ref: '#/components/schemas/Reference'}, description: The first references whose freezes are in the way of the request}
     Freeze:
       type: object
-      description: Keeps new work from a reference and from all below it (rule 27). user, client, reason and ends_at come from the last request that set it
+      description: Blocks new work on a reference and everything below it (rule 27). user, client, reason and ends_at come from the last request that set it
       required: [ref, id, client, reason, frozen_at, frozen_ms]
       additionalProperties: false
       properties:
@@ -2375,7 +2375,7 @@ components:
       additionalProperties: false
       properties:
         ref: {$ref: '#/components/schemas/Reference'}
-        id: {$ref: '#/components/schemas/FreezeId', description: 'A freeze with this id gets the new reason and end. Without it, the node makes one up, so a repeat adds a second freeze'}
+        id: {$ref: '#/components/schemas/FreezeId', description: 'A freeze with this id gets the new reason and expiry. Without it, the node makes one up, so a repeat adds a second freeze'}
         reason: {$ref: '#/components/schemas/Reason'}
         for: {$ref: '#/components/schemas/Duration', description: 'From 1s to 8760h, counted from now. Without it, the freeze stays until it is removed'}
         client: {$ref: '#/components/schemas/ClientInfo'}
@@ -2385,7 +2385,7 @@ components:
       additionalProperties: false
       properties:
         freeze: {$ref: '#/components/schemas/Freeze'}
-        replaced: {type: boolean, description: A freeze with this id stood already}
+        replaced: {type: boolean, description: A freeze with this id already existed}
     BuildNumber: {type: integer, format: int64, minimum: 1, maximum: 9007199254740991}
     BuildNumberReset:
       type: object
@@ -2405,7 +2405,7 @@ components:
       properties:
         ref: {$ref: '#/components/schemas/Reference'}
         id: {$ref: '#/components/schemas/FreezeId'}
-        all: {type: boolean, description: Removes every freeze on the reference. Not with id}
+        all: {type: boolean, description: Removes every freeze on the reference. Cannot be combined with id}
     FreezesRemoved:
       type: object
       required: [removed]
@@ -2425,12 +2425,12 @@ components:
       additionalProperties: false
       properties:
         ref: {$ref: '#/components/schemas/Reference'}
-        running: {type: array, items: {$ref: '#/components/schemas/NamedHold'}, description: 'The first 20 holds under which a job may be at work: those of sessions, of Terraform and of FleetLock, and lock delays'}
+        running: {type: array, items: {$ref: '#/components/schemas/NamedHold'}, description: 'The first 20 holds under which a job may be running: those of sessions, of Terraform and of FleetLock, and lock delays'}
         running_count: {type: integer, minimum: 0}
         persistent: {type: array, items: {$ref: '#/components/schemas/NamedHold'}, description: 'The first 20 other holds of runs, such as kept ones, bookings and tree locks'}
         persistent_count: {type: integer, minimum: 0}
         partial: {type: boolean, description: 'There are more than 30 000 holds, and only those were counted'}
-    Lift: {type: boolean, description: 'Releases a persistent hold in the place of its run. That is no loss, and repairs a kept failure. reason may then be empty. Needs token, and level 4'}
+    Lift: {type: boolean, description: 'Releases a persistent hold on behalf of its run. That is not a loss, and repairs a kept failure. reason may then be empty. Needs token, and level 4'}
     Promote:
       type: object
       description: Send key or ref, any name for which the request waits
@@ -2453,15 +2453,15 @@ components:
         position: {type: integer, minimum: 1}
         waiting: {type: integer, minimum: 1}
     RequestNumber: {type: integer, format: int64, minimum: 1, description: The number of a waiting request}
-    Parked: {type: boolean, description: 'Too few references of the pool are in service, so the request keeps none from others'}
+    Parked: {type: boolean, description: 'Too few references of the pool are in service, so the request does not block others'}
     HoldFields:
       type: object
-      description: "What a run holds. run_id is absent while a lock delay or min_hold keeps the name closed, scope for keys, limit and slot for references without a limit, and expires_in_ms and last_heard_ms if the leader did not answer"
+      description: "What a run holds. run_id is absent while a lock delay or min_hold blocks the name, scope for keys, limit and slot for references without a limit, and expires_in_ms and last_heard_ms if the leader did not answer"
       required: [token, mode, acquired_at, held_ms, client]
       allOf: [{$ref: '#/components/schemas/Attributes'}]
       properties:
         last_heard_ms: {$ref: '#/components/schemas/Milliseconds', description: Since the leader last renewed the session}
-        ends_at: {$ref: '#/components/schemas/Time', description: When hold_for is over}
+        ends_at: {$ref: '#/components/schemas/Time', description: When hold_for expires}
         user: {$ref: '#/components/schemas/Owner'}
         run_id: {$ref: '#/components/schemas/RunId'}
         session: {$ref: '#/components/schemas/SessionId'}
@@ -2480,7 +2480,7 @@ components:
         kept: {$ref: '#/components/schemas/Kept'}
         failure: {$ref: '#/components/schemas/Failure'}
         to_be_kept: {type: boolean, description: The hold is going to stay when it leaves its session}
-        freeze: {type: boolean, description: 'This is no hold. It stands for the first of the `freezes` beside its list, for clients that do not know that field'}
+        freeze: {type: boolean, description: 'This is not a hold. It represents the first of the `freezes` beside its list, for clients that do not know that field'}
     Hold:
       allOf: [{$ref: '#/components/schemas/HoldFields'}]
       unevaluatedProperties: false
@@ -2493,7 +2493,7 @@ components:
       properties:
         request: {$ref: '#/components/schemas/RequestNumber'}
         parked: {$ref: '#/components/schemas/Parked'}
-        pool_size: {type: integer, minimum: 1, description: Of how many references the request wants `any`. GET /v1/runs names them}
+        pool_size: {type: integer, minimum: 1, description: The number of references from which the request wants `any`. GET /v1/runs names them}
         reason: {type: string, description: The first 128 bytes. GET /v1/runs has all}
         where: {$ref: '#/components/schemas/Where'}
         ref: {type: string, description: Only in waiting_above and in a list of resources}
@@ -2516,7 +2516,7 @@ components:
         promoted_by: {$ref: '#/components/schemas/BrokenBy'}
     BlockedBy: {type: array, maxItems: 10, description: 'The first runs for which the request waits: those that hold, then those that came before', items: {$ref: '#/components/schemas/RunId'}}
     MoreBlockers: {type: boolean, description: There are more runs than `blocked_by` lists}
-    HolderCount: {type: integer, minimum: 0, description: 'How many holders there are on all pages, including ended holds that keep the name closed'}
+    HolderCount: {type: integer, minimum: 0, description: 'How many holders there are on all pages, including ended holds that still block the name'}
     WaiterCount: {type: integer, minimum: 0, description: How many waiting requests there are on all pages}
     OnceFields:
       type: object
@@ -2538,11 +2538,11 @@ components:
       properties:
         run_id: {$ref: '#/components/schemas/RunId'}
         ttl: {$ref: '#/components/schemas/Duration', description: 'The lock ends this long after its last keepalive. Send one every third of this time'}
-        wait: {$ref: '#/components/schemas/Duration', description: 'How long the request may stand in the queue. Without it, the answer to a taken lock is `occupied`'}
-        persistent: {type: boolean, description: 'The hold belongs to no session and stays until it is released or broken, or its hold_for is over. session or ttl is then for the waiting request alone.'}
+        wait: {$ref: '#/components/schemas/Duration', description: 'How long the request may wait in the queue. Without it, the answer to a taken lock is `occupied`'}
+        persistent: {type: boolean, description: 'The hold belongs to no session and stays until it is released or broken, or its hold_for expires. session or ttl is then for the waiting request alone.'}
         open: {$ref: '#/components/schemas/SessionOpen', description: 'Opens the session first, if it is only reserved. Needs session, seq and level 3'}
         latest: {type: boolean, description: 'Once queued or granted, the request ends your older waiting one that said latest and has the same names. That is answered `superseded`. Needs wait, session and seq'}
-        min_hold: {$ref: '#/components/schemas/Duration', description: 'At most 24h. If the hold ends sooner after its first grant, what it held exclusively, or its slot, stays closed to every run for the rest'}
+        min_hold: {$ref: '#/components/schemas/Duration', description: 'At most 24h. If the hold ends sooner after its first grant, what it held exclusively, or its slot, stays blocked for every run for the remaining time'}
         poll: {$ref: '#/components/schemas/Duration', description: 'After this time the answer is 202. Send the same body again, to any node, to keep your place. Stay below the timeouts of proxies'}
         reason: {$ref: '#/components/schemas/Reason'}
     KeyAcquire:
@@ -2672,8 +2672,8 @@ components:
         mode: {$ref: '#/components/schemas/Mode'}
         scope: {$ref: '#/components/schemas/Scope'}
         refs: {type: array, minItems: 1, maxItems: 64, items: {$ref: '#/components/schemas/LockWant'}}
-        where: {$ref: '#/components/schemas/Where', description: 'Asks for `any` of the resources below ref that match, by default for one. Needs a rule for all below ref, and level 3'}
-        extend: {type: boolean, description: 'The holds of the run on these references get the end that hold_for asks for, counted from now, or none, and keep their tokens. A hold in a session is kept with that end when it leaves the session. `not_held` if the run lacks one. Needs level 3'}
+        where: {$ref: '#/components/schemas/Where', description: 'Asks for `any` of the resources below ref that match, by default for one. Needs a rule for everything below ref, and level 3'}
+        extend: {type: boolean, description: 'The holds of the run on these references get the expiry that hold_for asks for, counted from now, or none, and keep their tokens. A hold in a session is kept with that expiry when it leaves the session. `not_held` if the run lacks one. Needs level 3'}
     LockGrant:
       type: object
       required: [ref, mode, scope, token]
@@ -2682,7 +2682,7 @@ components:
       properties:
         limit: {type: integer, minimum: 2}
         slot: {$ref: '#/components/schemas/Slot'}
-        ends_at: {$ref: '#/components/schemas/Time', description: When hold_for is over}
+        ends_at: {$ref: '#/components/schemas/Time', description: When hold_for expires}
         labels: {$ref: '#/components/schemas/Labels'}
         ref: {$ref: '#/components/schemas/Reference'}
         mode: {$ref: '#/components/schemas/Mode'}
@@ -2771,7 +2771,7 @@ components:
       type: object
       description: |
         A page of the holders and of the waiting requests. Send `next` as `after` to get the next page. covered_by lists the
-        first ten tree holds on references above this one. If a freeze covers the reference, its last entry stands for that.
+        first ten tree holds on references above this one. If a freeze covers the reference, its last entry represents that freeze.
       required: [ref, holders, waiters, holder_count, waiter_count, covered_by]
       additionalProperties: false
       properties:
@@ -2804,7 +2804,7 @@ components:
         ref: {$ref: '#/components/schemas/Reference'}
         holders: {type: array, description: The first holds in the way, items: {$ref: '#/components/schemas/Hold'}}
         waiting: {type: integer, minimum: 0}
-        freezes: {type: array, items: {$ref: '#/components/schemas/Freeze'}, description: The first freezes in the way. The first of holders then stands for the first of them}
+        freezes: {type: array, items: {$ref: '#/components/schemas/Freeze'}, description: The first freezes in the way. The first of holders then represents the first of them}
     Queued:
       type: object
       required: [result, position, waiting, wait_left_ms, session]
@@ -2837,7 +2837,7 @@ components:
         spans: {type: array, items: {$ref: '#/components/schemas/TimelineSpan'}, description: 'What has ended, the last to end first'}
         ongoing: {type: array, items: {$ref: '#/components/schemas/TimelineSpan'}, description: 'The freezes, holds and waiting requests of this moment. Only on the first page'}
         more_ongoing: {type: boolean, description: Some of those were left out}
-        complete_since: {$ref: '#/components/schemas/Time', description: All that has ended after this time was kept. A later page may have a later time}
+        complete_since: {$ref: '#/components/schemas/Time', description: Everything that ended after this time was kept. A later page may have a later time}
         now: {$ref: '#/components/schemas/Time', description: The clock of the node that answers}
         next: {type: string, description: The parameter after of the next page. Absent on the last page}
     TimelineSpan:
@@ -2859,7 +2859,7 @@ components:
         reason: {$ref: '#/components/schemas/Reason'}
         client: {$ref: '#/components/schemas/ClientInfo'}
         started_at: {$ref: '#/components/schemas/Time', description: 'The grant, the arrival of a wait, or the beginning of a freeze'}
-        ended_at: {$ref: '#/components/schemas/Time', description: Absent while it goes on}
+        ended_at: {$ref: '#/components/schemas/Time', description: Absent while it is ongoing}
         waited_ms: {$ref: '#/components/schemas/Milliseconds', description: 'The time in the queue before the grant, or the length of a wait'}
         held_ms: {$ref: '#/components/schemas/Milliseconds', description: The length of a hold or a freeze}
         end: {type: string, enum: [released, closed, expired, broken, replaced], description: 'As in Ending. Absent for a wait. A freeze was released by a person, was replaced, or has expired'}
@@ -2916,7 +2916,7 @@ components:
       additionalProperties: false
       properties:
         valid: {type: boolean}
-        current: {type: array, description: 'The tokens of the first holds of the name. `valid` counts for all', items: {$ref: '#/components/schemas/Token'}}
+        current: {type: array, description: 'The tokens of the first holds of the name. `valid` considers all holds', items: {$ref: '#/components/schemas/Token'}}
         highest: {type: integer, format: int64, minimum: 0}
     NamedHold:
       description: A hold with its key or ref
@@ -3081,7 +3081,7 @@ components:
       type: object
       additionalProperties: false
       properties:
-        now: {type: boolean, description: End the former token at once instead of at the next rotation}
+        now: {type: boolean, description: Revoke the previous token at once instead of at the next rotation}
         token: {$ref: '#/components/schemas/NewToken'}
     Credentials:
       type: object
@@ -3132,7 +3132,7 @@ components:
           description: The first 10 failing resources whose names match, the most failures first
         failing_count: {type: integer, minimum: 1, description: How many such resources were found}
         total: {type: integer, minimum: 0, description: 'How many names were found, on all pages'}
-        partial: {type: boolean, description: 'There were too many records to look at all'}
+        partial: {type: boolean, description: 'There were too many records to scan'}
         staleness_ms: {type: integer, format: int64, minimum: 0, description: 'How old the table may be. Absent if the node cannot know'}
     NamedTrackRecord:
       type: object
@@ -3188,7 +3188,7 @@ components:
       additionalProperties: false
       properties:
         since: {type: string, format: date-time, description: 'When the node started'}
-        samples: {type: array, items: {$ref: '#/components/schemas/Sample'}, description: 'Oldest first. The last is from now'}
+        samples: {type: array, items: {$ref: '#/components/schemas/Sample'}, description: 'Oldest first. The last one is current'}
         elections: {type: array, items: {$ref: '#/components/schemas/Election'}}
     Sample:
       type: object
@@ -3262,7 +3262,7 @@ components:
       type: object
       additionalProperties: false
       properties:
-        to: {type: string, minLength: 1, description: The name or id of the new leader. Leave it out to let the present leader choose}
+        to: {type: string, minLength: 1, description: The name or id of the new leader. Leave it out to let the current leader choose}
     LeaderRef:
       type: object
       required: [id, client_url]
@@ -3491,7 +3491,7 @@ components:
         kept: {$ref: '#/components/schemas/Kept'}
         failure: {$ref: '#/components/schemas/Failure'}
         freeze_id: {$ref: '#/components/schemas/FreezeId'}
-        ends_at: {$ref: '#/components/schemas/Time', description: The end that a freeze was given}
+        ends_at: {$ref: '#/components/schemas/Time', description: When the freeze expires}
     StreamRequest:
       type: object
       description: One entry of a message from a client. With cancel, only id is needed

@@ -132,7 +132,8 @@ func (c Config) Validate() error {
 			return fmt.Errorf("%w: address %s contains a password: nodes know only tokens", ErrConfig, u.Redacted())
 		}
 		if (c.TokenFile != "" || c.Credentials != "") && u.Scheme == "http" && !isLoopback(u.Hostname()) {
-			return fmt.Errorf("%w: everybody on the way to %s could read the token: use https:// in the address", ErrConfig, addr)
+			return fmt.Errorf("%w: anyone on the path to %s could read the token: use https:// in the address",
+				ErrConfig, addr)
 		}
 	}
 	switch {

@@ -31,7 +31,7 @@ func readCredentials(source string) (*api.Credentials, error) {
 	}
 	var credentials api.Credentials
 	if err := api.Unmarshal(bytes.TrimRightFunc(text, unicode.IsSpace), &credentials); err != nil {
-		err = fmt.Errorf("credentials: %s is cut off or something else%s; %s", what, faultIn(text, err), advice)
+		err = fmt.Errorf("credentials: %s is cut off or invalid%s; %s", what, faultIn(text, err), advice)
 		return nil, textfile.Explain(what, text, err)
 	}
 	if _, err := usertoken.Hash(credentials.Token); err != nil {

@@ -145,7 +145,7 @@ var (
 	ErrUnreachable = errors.New("client: node not reached")
 	// ErrUnavailable says that no node served at the end of a wait that Wait or NoWait has limited.
 	// Errors that wrap it also wrap context.DeadlineExceeded.
-	ErrUnavailable = errors.New("client: unavailable: no node serves")
+	ErrUnavailable = errors.New("client: unavailable: no node is serving")
 	// ErrRemoved says that an operator has taken a waiting request out of the queue. The message has
 	// the operator's reason. Errors that match it also match ErrOccupied.
 	ErrRemoved = errors.New("client: removed from the queue")
@@ -189,7 +189,7 @@ type unansweredError struct {
 var (
 	errNotRepeated = errors.New("the answer was lost")
 	errNoneAccepts = errors.New("no node accepts the request")
-	errNotServed   = errors.New("no node has served the request in time")
+	errNotServed   = errors.New("no node served the request in time")
 	errNoAnswer    = errors.New("no answer in time")
 	errNoConn      = errors.New("no connection in time")
 )

@@ -63,7 +63,7 @@ var (
 	// was returned.
 	errTakenAtOnce = fmt.Errorf("%w by another call of the run", ErrTaken)
 	// errOverdue says that a request was still queued after its wait.
-	errOverdue = errors.New("the wait is over")
+	errOverdue = errors.New("the wait timed out")
 )
 
 // acquire checks a request and makes it within its time limit.

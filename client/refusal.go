@@ -17,7 +17,7 @@ func (e *Error) explanation() string {
 	p := &e.Problem
 	switch p.Code {
 	case api.CodeAlreadyWaiting:
-		return "the run already waits for another lock or with other options, and can wait for only one at a time"
+		return "the run is already waiting for another lock or with other options, and can wait for only one at a time"
 	case api.CodeInvalidRequest:
 		if field := tooold.UnknownField(p); field != "" {
 			return fmt.Sprintf("node %s is too old for the field %q; upgrade the cluster", e.Node, field)

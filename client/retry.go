@@ -127,7 +127,7 @@ func (c *Client) doAfterClose(ctx context.Context, r *call) (*wire.Response, err
 func (c *Client) warnNoNode(r *call) {
 	now, until := c.now(), c.quietUntil.Load()
 	if int64(now) >= until && c.quietUntil.CompareAndSwap(until, int64(now+warnEvery)) {
-		c.warn("lockd: no node serves; still trying", "path", r.Path, "nodes", c.Addrs())
+		c.warn("lockd: no node is available; still trying", "path", r.Path, "nodes", c.Addrs())
 	}
 }
 

@@ -297,7 +297,7 @@ func (s *session) blamePause(cause error) error {
 	if !errors.Is(cause, ErrLost) || s.lastAwake < s.leaseEnd || s.pause < s.ttl/3 {
 		return cause
 	}
-	return fmt.Errorf("%w: this process stood still for %v (stopped, suspended or without CPU time), and the TTL is %v",
+	return fmt.Errorf("%w: this process was paused for %v (stopped, suspended or without CPU time), and the TTL is %v",
 		cause, s.pause.Round(time.Millisecond), s.ttl)
 }
 

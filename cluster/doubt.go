@@ -56,7 +56,7 @@ func (n *Node) doubtIfFailing(leader raft.ServerID, took time.Duration) {
 	if again := n.replica.TryDisk(); again >= n.env.Timing.Stall+2*min(took, 2*overdue) {
 		return // this disk has stopped, too, and what the leader said is out of date
 	}
-	n.env.Logger.Warn("the leader does not work: asking for another",
+	n.env.Logger.Warn("the leader is not working: requesting an election",
 		"leader", memberid.Display(string(leader)), "because", failure.text)
 	n.replica.Doubt(contact, 2*overdue+min(took, overdue))
 }

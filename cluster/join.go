@@ -82,6 +82,6 @@ func (n *Node) explainNoLeader(ctx context.Context, members []raft.Server) strin
 			"If they run, check the firewalls, and --peer-advertise here and there"
 	}
 	return fmt.Sprintf("%s has the cluster's log, but there is no leader. "+
-		"If that lasts, start the other members that have the log; "+
+		"If that persists, start the other members that have the log; "+
 		"if their data is lost, stop it and run `lockd recover` there", strings.Join(withLog, " and "))
 }

@@ -56,7 +56,7 @@ func (n *Node) checkAlive() {
 	}
 	n.failure.Store(&err)
 	if n.failed.Add(1) == unreadyAfterChecks {
-		n.env.Logger.Error("this node hangs, and not because of its disk: restart it if that lasts", "error", err)
+		n.env.Logger.Error("this node hangs, and not because of its disk: restart it if that persists", "error", err)
 	}
 }
 
@@ -70,14 +70,14 @@ func (n *Node) notReady() trouble {
 	case n.failed.Load() >= unreadyAfterChecks:
 		return trouble{faultHangs, hangsPrefix + (*n.failure.Load()).Error()}
 	case own != nil && !own.HasQuorum():
-		return otherTrouble("it leads, and too few voters take its log")
+		return otherTrouble("it is the leader, but too few voters accept its log")
 	case known.Self != nil:
 		return trouble{}
 	case !known.IsKnown():
 		return trouble{faultNoLeader, noLeaderText}
 	case last == nil || last.Term != known.Term ||
 		time.Since(last.At) > overdue+max(disk.Waiting, env.MostSyncs*disk.Sync):
-		return otherTrouble("it does not get the leader's log yet")
+		return otherTrouble("it is not receiving the leader's log yet")
 	case last.Lacks > 0:
 		return otherTrouble(fmt.Sprintf("it lacks %d log entries", last.Lacks))
 	case n.router.CurrentAt().IsZero():

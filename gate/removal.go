@@ -65,7 +65,8 @@ func (t *Table) tellRemoval(cmd *Command, op *Acquire, asked *Request) (result R
 		return Result{}, false
 	}
 	r, found := t.removalsByRun.Get(asked.Owner())
-	if !found || !t.mayJoin(asked, r) || op.TTL == 0 && cmd.Session != r.Session || op.Resume != 0 && op.Resume != r.Number {
+	if !found || !t.mayJoin(asked, r) || op.TTL == 0 && cmd.Session != r.Session ||
+		op.Resume != 0 && op.Resume != r.Number {
 		return Result{}, false
 	}
 	t.forgetRemoval(r)

@@ -99,7 +99,8 @@ func (w *world) checkExclusion(j *job, n nameIndex) {
 			}
 			if j.has(optBare) {
 				looksIdle := other.has(optBare) && !w.failed[other.run][indexOfName(theirs.Name)]
-				w.report("exclusion: two jobs hold (no session" + textIf(w.failed[j.run][n] && !looksIdle, ", a retry") + ")")
+				w.report("exclusion: two jobs hold (no session" +
+					textIf(w.failed[j.run][n] && !looksIdle, ", a retry") + ")")
 			} else if !other.has(optBare) { // otherwise the other job's check reports it
 				w.report("exclusion: two jobs hold")
 			}

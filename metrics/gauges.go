@@ -103,7 +103,7 @@ func (g *Gauges) collectTable(to collection) {
 	to.gauge("lockd_table_requests", float64(size.Requests), "Waiting requests.")
 	to.gauge("lockd_table_longest_queue", float64(extremes.LongestQueue), "The most requests that wait at one name. Worry if it nears 1000, the limit for one client.")
 	to.gauge("lockd_table_oldest_request_seconds", age(extremes.OldestRequest),
-		"The longest present wait, or +Inf if a wrong clock has dated it in the future. "+
+		"The longest current wait, or +Inf if a wrong clock has dated it in the future. "+
 			"Worry if it is above an hour: a holder may be stuck.")
 	to.gauge("lockd_table_sessions", float64(size.Sessions), "Live sessions. Worry if it grows steadily: a client leaks them.")
 	to.gauge("lockd_table_answers", float64(size.Replies), "Answers kept for repeats. Worry if it grows steadily: a client sends seq without acked.")
@@ -150,7 +150,7 @@ func (g *Gauges) collectCluster(to collection, h *cluster.Health) {
 	for member, took := range h.RoundTrips {
 		to.labelled("lockd_peer_round_trip_seconds", prometheus.Labels{"member": member}, took.Seconds(),
 			"The round trip from this node to a member, as last measured. "+
-				"Worry from 0.1 s on: commands and reads wait for it.")
+				"Worry at 0.1 s or more: commands and reads wait for it.")
 	}
 	for member, lag := range h.Lag {
 		to.labelled("lockd_replication_lag_entries", prometheus.Labels{"member": member}, float64(lag),
@@ -174,18 +174,21 @@ func (g *Gauges) collectNode(to collection, h *cluster.Health) {
 	to.gauge("lockd_certificate_expiry_timestamp_seconds", timestamp(g.CertificateExpiry(), math.Inf(1)), "When the certificate of --tls-cert expires, or +Inf without one. Worry two weeks before.")
 	g.collectObstacles(to)
 	to.gauge("lockd_disk_fsync_seconds", h.Sync.Seconds(),
-		"How long an fsync takes on this node now, also in an idle cluster. Worry from 0.1 s on: commands wait for it.")
+		"How long an fsync takes on this node now, even in an idle cluster. "+
+			"Worry at 0.1 s or more: commands wait for it.")
 	to.gauge("lockd_disk_stalled_seconds", h.Stalled.Seconds(),
 		"How long an overdue write has been waiting for this node's disk, or 0. Worry above 0: the node exits at 300.")
 	if h.Disk != nil {
 		to.gauge("lockd_disk_size_bytes", float64(h.Disk.Total), "The size of the file system with the data directory.")
-		to.gauge("lockd_disk_free_bytes", float64(h.Disk.Free), "The free space of the file system with the data directory. Worry below a tenth: a node with a full disk ends.")
+		to.gauge("lockd_disk_free_bytes", float64(h.Disk.Free),
+			"The free space of the file system with the data directory. "+
+				"Worry below a tenth: a node with a full disk exits.")
 	}
 }
 
 func (g *Gauges) collectObstacles(to collection) {
 	if g.Obstacles != nil {
-		to.gauge("lockd_connection_obstacles", float64(g.Obstacles()), "Causes that this node knows for which a new "+
+		to.gauge("lockd_connection_obstacles", float64(g.Obstacles()), "Reasons known to this node why a new "+
 			"connection would fail. Worry above 0: the next restart may cause an outage. lockctl status names them.")
 	}
 	if g.Tasks != nil {

@@ -66,7 +66,8 @@ func NewRecorder(registry prometheus.Registerer, clock func() time.Time) *Record
 	counter("lockd_session_expiries_total", &r.counts.sessionExpiries, "Sessions that expired.")
 	counter("lockd_breaks_total", &r.counts.breaks, "Holds that were broken. Worry if you do not know who did it: lockctl history says.")
 	counter("lockd_elections_total", &r.counts.elections, "Leaders that began a term. Worry about more than a few in an hour.")
-	counter("lockd_table_overloads_total", &r.counts.overloads, "Commands that met a limit of the lock table. Worry if it grows: a client leaks sessions, holds or requests.")
+	counter("lockd_table_overloads_total", &r.counts.overloads, "Commands that hit a limit of the lock table. "+
+		"Worry if it grows: a client leaks sessions, holds or requests.")
 	return r
 }
 

@@ -1,6 +1,6 @@
 # The settings of the installed node. Most clusters need none: run "lockd init" or "lockd join".
 # The keys are the flags that "lockd --help" lists. "lockd check-config" checks them, and "lockd restart"
-# makes lockd read them anew.
+# makes lockd read them again.
 
 # Where clients and the other nodes reach this one, if the machine has several addresses.
 #listen: 10.0.0.1:7410

@@ -87,7 +87,7 @@ tell "The others elect a new leader, and alice still holds it"
 holder_is alice
 new=$(leader)
 if [[ -z $new || $new == "$old" ]]; then
-	echo "    expected another leader than n$old, got n$new" >&2
+	echo "    expected a leader other than n$old, got n$new" >&2
 	exit 1
 fi
 echo "    n$new leads now"

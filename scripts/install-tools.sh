@@ -13,7 +13,7 @@ for argument in "$@"; do
 done
 ((${#missing[@]})) || exit 0
 if [[ $(id -u) != 0 || ! -f /etc/debian_version ]]; then
-	echo "missing, by the names of Debian packages: ${missing[*]}" >&2
+	echo "missing Debian packages: ${missing[*]}" >&2
 	exit 1
 fi
 install=(apt-get install -qq -y --no-install-recommends "${missing[@]}")

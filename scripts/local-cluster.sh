@@ -230,7 +230,7 @@ start_node() {
 		return
 	fi
 	if listens "$(client_port "$n")" || listens "$(peer_port "$n")"; then
-		fail "another program uses port $(client_port "$n") or $(peer_port "$n") of n$n. End it, or remove this cluster" \
+		fail "another program uses port $(client_port "$n") or $(peer_port "$n") of n$n. Stop it, or remove this cluster" \
 			"with '$0 down --purge --dir $dir' and choose other ports: 'make cluster PORT_BASE=$((port_base + 100))'"
 	fi
 	for ((i = 1; i <= nodes; i++)); do
@@ -258,7 +258,7 @@ signal_node() {
 	fi
 	kill "-$2" "$pid"
 	if [[ $2 == TERM || $2 == KILL ]]; then
-		wait_until 20 is_gone "$1" || fail "n$1 did not end: see $dir/n$1/lockd.log"
+		wait_until 20 is_gone "$1" || fail "n$1 did not exit: see $dir/n$1/lockd.log"
 	fi
 	say "n$1 $3"
 }

@@ -128,7 +128,8 @@ func MakePrivate(dir string, logger hclog.Logger) error {
 
 func makeEntryPrivate(path string, entry fs.DirEntry, logger hclog.Logger) error {
 	if entry.Type()&fs.ModeSymlink != 0 {
-		return fmt.Errorf("%s is a symbolic link, and lockd follows none in its directory: put what it leads to in its place", path)
+		return fmt.Errorf("%s is a symbolic link, which lockd does not follow in its directory: "+
+			"replace it with its target", path)
 	}
 	status, err := entry.Info()
 	if err != nil {

@@ -75,7 +75,7 @@ func CreateIdentity(dir string, identity Identity, writeFiles func() error) erro
 	case err != nil:
 		return err
 	case found != nil && found.HasBegun():
-		return fmt.Errorf("%w: %s is that of %s in cluster %s", ErrForeign, dir, found.ID, found.Cluster)
+		return fmt.Errorf("%w: %s belongs to %s in cluster %s", ErrForeign, dir, found.ID, found.Cluster)
 	case found == nil || found.ID != identity.ID:
 		for _, name := range []string{IdentityFile, AddressesFile, MeetingsFile, CallersFile} {
 			if err := os.Remove(filepath.Join(dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -96,7 +96,8 @@ func (c *Config) checkIdentity(used bool) error {
 	case found == nil:
 		return c.writeIdentity(false)
 	case found.ID != c.Node || found.Cluster != c.ClusterID:
-		return fmt.Errorf("%w: %s is that of %s in cluster %s, this is %s in cluster %s; give each node its own directory",
+		return fmt.Errorf("%w: %s belongs to %s in cluster %s, this is %s in cluster %s; "+
+			"give each node its own directory",
 			datadir.ErrForeign, c.Dir, found.ID, found.Cluster, c.Node, c.ClusterID)
 	case found.HasLog && !used:
 		return fmt.Errorf("%w: the log in %s is gone, and with it the votes of this node: %s",

@@ -181,7 +181,8 @@ func checkDescriptions(folder string, store raft.SnapshotStore) error {
 		return withRemedy(err)
 	}
 	if len(foreign) > 0 {
-		return fmt.Errorf("lockd did not write %s, and could take it for a snapshot: move it out of the data directory",
+		return fmt.Errorf("lockd did not write %s, and could mistake it for a snapshot: "+
+			"move it out of the data directory",
 			filepath.Join(folder, foreign[0]))
 	}
 	found, err := store.List()
@@ -194,7 +195,7 @@ func checkDescriptions(folder string, store raft.SnapshotStore) error {
 		}
 		at := slices.IndexFunc(found, func(m *raft.SnapshotMeta) bool { return m.ID == name })
 		if at < 0 || !describes(found[at]) {
-			return fmt.Errorf("%w: %s: what meta.json says is wrong", ErrDamaged, filepath.Join(datadir.SnapshotsFolder, name))
+			return fmt.Errorf("%w: %s: meta.json is invalid", ErrDamaged, filepath.Join(datadir.SnapshotsFolder, name))
 		}
 	}
 	return nil

@@ -25,7 +25,8 @@ var (
 var errUnreadable = errors.New("the log cannot be read")
 
 // restartRemedy is what an operator has to do after a failed write.
-const restartRemedy = "the process exits so that the other members can continue; check the disk (space, health, mount), then start the node again"
+const restartRemedy = "the process exits so that the other members can continue; " +
+	"check the disk (space, health, mount), then start the node again"
 
 const (
 	// snapshotsKept is how many snapshots stay on disk.

@@ -97,7 +97,7 @@ func (w *watchdog) watch(what string, done *atomic.Bool, steps int) *time.Timer 
 
 func (w *watchdog) fail(err error) {
 	if w.failed.CompareAndSwap(false, true) {
-		w.logger.Error("cannot go on", "error", err)
+		w.logger.Error("cannot continue", "error", err)
 		w.fatal(err)
 	}
 }

@@ -47,7 +47,7 @@ func acquireFlags() []acquireFlag {
 		{inRun, &cli.StringFlag{Name: "run-id", DefaultText: "a new one",
 			Usage: "hold the lock as run `ID`, and take over any hold that it has there"}},
 		{inHold, &cli.StringFlag{Name: "run-id", DefaultText: "a new one",
-			Usage: "hold it as run `ID`, again if that holds it already"}},
+			Usage: "hold it as run `ID`, even if that run already holds it"}},
 		{inKey | inLock, &cli.StringFlag{Name: "run-id",
 			Usage: "hold it as run `ID`, which must be different in each execution of your script"}},
 		{inKey | inLock, &cli.StringFlag{Name: "session",
@@ -66,7 +66,7 @@ func acquireFlags() []acquireFlag {
 		{inRun | inLock, &cli.StringFlag{Name: "build-number",
 			Usage: "give up if the lock was ever granted with a build number higher than `N`"}},
 		{inRun | inKey | inLock, &cli.DurationFlag{Name: "min-hold",
-			Usage: "let the cluster keep the lock closed until `DURATION` after the grant, " +
+			Usage: "let the cluster keep the name blocked until `DURATION` after the grant, " +
 				"even if the hold ends sooner"}},
 		{inRun, &cli.BoolFlag{Name: "until-success",
 			Usage: "apply --min-hold only if CMD succeeds, so that the next attempt runs after a failure or a crash"}},
@@ -171,7 +171,7 @@ func checkAcquireFlags(c *cli.Context, refs []string) error {
 	case c.Duration("wait") > maxWait:
 		return exit.Usagef("--wait %v: choose at most 366d", c.Duration("wait"))
 	case c.Bool("first") && reasonOf(c) == "":
-		return exit.Usagef("--first needs --reason TEXT, for those who wait")
+		return exit.Usagef("--first needs --reason TEXT, for the waiting jobs")
 	}
 	return cmp.Or(checkBuildNumber(c, refs), checkEnds(c), checkThrough(c, refs), checkPool(c, refs))
 }

@@ -25,7 +25,7 @@ func (a *app) breakCommand() *cli.Command {
 		Description: `It shows who holds NAME and then breaks this hold, never a later one: either --token names
 it, or you confirm by typing NAME on the terminal. "lockctl run" notices and stops its command, but
 other holders may continue. So make sure that the holder is dead, or that the resource checks
-tokens. The reason is kept in "lockctl history". It also opens what --min-hold keeps closed.
+tokens. The reason is kept in "lockctl history". It also lifts a block left by --min-hold.
 
 With --request it takes a waiting request out of the queue instead. "lockctl why" shows the
 numbers. The waiter is told the reason and does not queue again: its lockctl exits with 75.

@@ -34,7 +34,7 @@ Holders of a lock with --limit add --slot "$LOCKD_SLOT", and then leave other sl
 
 CMD is also stopped when the caller goes away: when the parent of lockctl exits, or its stdout
 or stderr loses its reader. The exit code is then 129. Behind a redirection or a pipe of your
-own, lockctl may miss that, and CMD runs on until the next TOKEN.
+own, lockctl may miss that, and CMD keeps running until the next TOKEN.
 
 Each account has its own tokens. To share them, give the accounts a --dir that only their group
 can write to.
@@ -146,7 +146,7 @@ func (a *app) fenceOf(c *cli.Context, name string) (*fence.Fence, error) {
 	if f.Dir == "" {
 		var err error
 		if f.Dir, err = fence.DefaultDir(a.env.Get("HOME")); err != nil {
-			return nil, fmt.Errorf("lockctl fence: %w. Say with --dir where the tokens are kept", err)
+			return nil, fmt.Errorf("lockctl fence: %w. Use --dir to choose where the tokens are kept", err)
 		}
 	}
 	return f, nil

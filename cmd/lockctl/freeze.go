@@ -24,12 +24,12 @@ import (
 
 func (a *app) freezeCommand() *cli.Command {
 	return &cli.Command{
-		Name: "freeze", Usage: "stop new work on a reference and all below it, at once", ArgsUsage: "REF",
+		Name: "freeze", Usage: "stop new work at and below a reference, immediately", ArgsUsage: "REF",
 		Description: `Jobs that hold a lock there keep running, and lockctl lists them. All others wait, and keep their
 order. Pools skip a frozen device. The freeze stays when lockctl exits, even if --wait runs out
 (exit code 75) or is interrupted. "lockctl run --through" lets a hotfix pass.
 
-Each call adds a freeze, unless one with its --id exists: that one gets the new reason and end.
+Each call adds a freeze, unless one with its --id exists: that one gets the new reason and expiry.
 You need break permission, and everybody who has it can remove your freeze.
 
 TIME is 18:00 or "Mon 08:00" (the next one), "tomorrow 06:00" or "2027-01-04 08:00". It is local
@@ -149,7 +149,8 @@ func (a *app) drain(ctx context.Context, r *request, f api.Freeze, deadline time
 			sayWork(work)
 			return nil
 		case !time.Now().Before(deadline):
-			return exit.With(exit.Occupied, fmt.Errorf("--wait timed out, and %s\n%s", advice.StillRunning(work), stays))
+			return exit.With(exit.Occupied,
+				fmt.Errorf("--wait timed out, and %s\n%s", advice.StillRunning(work), stays))
 		}
 		tokens := render.JoinFunc(work.Running, " ", func(h api.NamedHold) string { return render.Token(h.Token) })
 		if situation := fmt.Sprint(work.RunningCount, ": ", tokens); situation != last {

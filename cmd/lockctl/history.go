@@ -33,7 +33,7 @@ func (a *app) historyCommand() *cli.Command {
 its session), expired, broken (by whom and why) or replaced (by a new token of the same run).
 
 With --since, --until, --tree or --max, it shows the long history, with waits and freezes, and
-says how far back that is complete. A NAME that ends with a slash then covers all below it.
+says how far back that is complete. A NAME that ends with a slash then covers the whole tree.
 TIME is written as for journalctl: 7d, 30min, "2 hours ago", yesterday, 02:13, "Mon 08:00",
 2026-03-01 or "2026-03-01 14:00". It is local time, unless a zone such as UTC follows.
 

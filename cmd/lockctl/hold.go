@@ -29,7 +29,7 @@ own, the exit code is 75. With --wait lockctl joins the end of the queue, so wai
 jobs run first. With --first the hold waits for the holders alone. To stop new work at once,
 use "lockctl freeze" instead.
 
-With --for the hold also ends by itself, and --extend moves or removes that end without a
+With --for the hold also expires, and --extend changes or removes the expiry without a
 gap. A held reference is out of service for "lockctl run --any". Inside "lockctl run", a hold
 with --run-id "$LOCKD_RUN_ID" makes the job's own lock stay when the job ends.
 

@@ -83,7 +83,7 @@ func findLiftable(ctx context.Context, r *request, k locks.Kind, name string) (a
 		return api.Hold{}, exit.Usagef("%s has %d holds on %s: choose one:%s",
 			user, len(persistent), render.Name(n.Name), render.JoinFunc(render.Shown(persistent), "", command))
 	case len(ofUser) > 0:
-		why = fmt.Sprintf("run %s is at work under it; see \"lockctl break --help\"", ofUser[0].RunID)
+		why = fmt.Sprintf("run %s is working under it; see \"lockctl break --help\"", ofUser[0].RunID)
 	case len(n.Holders) > 0:
 		why = fmt.Sprintf("the user %s has no such hold, and %s", render.Name(user), render.Conflict("it", n.Holders))
 	}

@@ -132,7 +132,7 @@ func (a *app) lockRelease() *cli.Command {
 into the environment, with exactly these tokens. Exit code 1 says that one of them was
 lost before. The release records a success. In a clean-up after an error, add --failure.
 
-  lockctl lock release || echo "the lock was lost on the way"
+  lockctl lock release || echo "the lock was lost earlier"
   lockctl lock release prod/db prod/api --run-id "$BUILD_ID"
   lockctl lock release prod/db --run-id "$BUILD_ID" --failure "the migration failed"`,
 		Flags:        []cli.Flag{runFlag(), tokenFlag(), failureFlag()},

@@ -41,7 +41,7 @@ func (a *app) memberList() *cli.Command {
 	command := a.localCommand(&cli.Command{
 		Name: "list", Usage: "show who belongs to the cluster",
 		Description: `A voter takes part in every decision. A follower has the log and no vote: it gets one when
-the cluster has a use for it. A member that is joining or leaving is on its way. lockctl asks
+the cluster needs it. Joining and leaving are temporary states. lockctl asks
 the node on this machine or, if there is none, a node that LOCKD_ADDR or your credentials name.
 
   sudo lockctl member list`,
@@ -107,7 +107,8 @@ damaged. The member stays until the new machine has joined.
 		}
 		isWell := func(m api.Member) bool { return m.ID == got.Name && m.IsReady() }
 		if s, err := r.cluster.Status(ctx); err == nil && slices.ContainsFunc(s.Members, isWell) {
-			a.out.Say("warning: %s runs and has its data. If you meant another member, do not use this line", got.Name)
+			a.out.Say("warning: %s is running and has its data. If you meant another member, do not use this line",
+				got.Name)
 		}
 		defer a.out.Say("if the new machine has another address, clients need it: in LOCKD_ADDR, or in new credentials")
 		return a.printInvitation(got)
@@ -125,7 +126,7 @@ func (a *app) printInvitation(got *api.Invitation) error {
 
 func (a *app) memberRemove() *cli.Command {
 	return a.localCommand(&cli.Command{
-		Name: "remove", Usage: "remove members for good", ArgsUsage: "NAME...",
+		Name: "remove", Usage: "remove members permanently", ArgsUsage: "NAME...",
 		Description: `A cluster must have 1, 3 or 5 voters. So remove two at a time, or put a new machine in
 the place of one: "lockctl member replace". lockctl waits until the members have left.
 
@@ -209,7 +210,8 @@ func (a *app) findSocket(c *cli.Context) (string, error) {
 		case errors.Is(err, fs.ErrPermission):
 			return "", exit.With(exit.Denied, fmt.Errorf("%s is only for root and the user of lockd. Run: sudo %s", path, a.line.String()))
 		case errors.Is(err, syscall.ECONNREFUSED):
-			return "", exit.With(exit.NoQuorum, fmt.Errorf("lockd does not run: nothing listens on %s. Start it, or run this on another member", path))
+			return "", exit.With(exit.NoQuorum, fmt.Errorf("lockd is not running: nothing is listening on %s. "+
+				"Start it, or run this on another member", path))
 		}
 		return "", exit.With(exit.NoQuorum, err)
 	}

@@ -198,7 +198,7 @@ func checkRunFlags(c *cli.Context, o *run.Options) error {
 	case c.Bool("until-success") && minHold == 0:
 		return exit.Usagef("--until-success needs --min-hold DURATION, the time for which a success blocks the name")
 	case shared && minHold > 0:
-		return exit.Usagef("--min-hold keeps only exclusive locks closed: leave out --shared")
+		return exit.Usagef("--min-hold applies only to exclusive locks: leave out --shared")
 	case c.Bool("latest") && !o.WaitForever && o.Wait == 0:
 		return exit.Usagef("--latest is for a run that waits: leave out --nonblock, or give --wait a time")
 	case o.ExitCodeIfOccupied < 0 || o.ExitCodeIfOccupied > 255:

@@ -19,7 +19,8 @@ func (a *app) sessionOpen() *cli.Command {
   lockctl session open --ttl 5m -o json | jq -r .id`,
 		Flags: []cli.Flag{
 			&cli.DurationFlag{Name: "ttl", Value: client.DefaultTTL, Usage: "end it `DURATION` after the last keepalive"},
-			&cli.DurationFlag{Name: "lock-delay", Usage: "if it expires or a lock is broken, keep its locks closed to everybody for `DURATION`"},
+			&cli.DurationFlag{Name: "lock-delay",
+				Usage: "if it expires or a lock is broken, block its locks for `DURATION`"},
 			&cli.StringFlag{Name: "client-name", Usage: "`NAME` of your program, for people who ask who holds its locks"},
 			&cli.StringFlag{Name: "client-host", Usage: "`HOST` of your program, likewise"},
 		},

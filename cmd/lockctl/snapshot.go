@@ -124,13 +124,13 @@ func backupTable(b backup.Info) *render.Table {
 func (a *app) thawCommand() *cli.Command {
 	return &cli.Command{
 		Name: "thaw", Usage: "let a restored cluster grant locks again",
-		Description: `It shows what is held and what to make sure of, and asks if there is a terminal. Then it ends
+		Description: `It shows what is held and what to check, and at a terminal asks you first. Then it ends
 the sessions from before. Grants begin when the longest of their TTLs has expired. Freezes stay:
 "lockctl unfreeze" removes those.
 
   sudo lockctl thaw`,
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "now", Usage: "grant at once, because you know that no client still counts on a lease"},
+			&cli.BoolFlag{Name: "now", Usage: "grant at once, because you know that no client still relies on a lease"},
 			&cli.BoolFlag{Name: "force", Usage: "thaw even if members of another cluster have called"},
 		},
 		Action: a.request(0, 1, func(ctx context.Context, r *request) error {
@@ -175,7 +175,7 @@ func (a *app) showBeforeThaw(ctx context.Context, cluster *client.Client) (needs
 			a.out.Say(`these are the first %ss; "lockctl list" shows all`, k)
 		}
 	}
-	heading := `"thaw" is for a restored cluster, and ends no freeze. "unfreeze" does`
+	heading := `"thaw" is for a restored cluster, and removes no freeze. "unfreeze" does`
 	if s.Frozen {
 		heading = "these freezes stay in effect after the thaw, unless you remove them"
 	}

@@ -45,8 +45,8 @@ func (a *app) userAdd() *cli.Command {
 	var rules ruleList
 	return &cli.Command{
 		Name: "add", Usage: "add a user and write the credentials file", ArgsUsage: "NAME",
-		Description: `A rule is admin, or one of read, lock and break with a pattern: prod (it and all below it),
-prod/* (all below it), key:deploy, key:deploy* or * (everything). The file contains everything a
+		Description: `A rule is admin, or one of read, lock and break with a pattern: prod (it and names below it),
+prod/* (names below it), key:deploy, key:deploy* or * (everything). The file contains everything a
 client needs: put its name or its content into LOCKD_CREDENTIALS. A repeat with the same
 rules and the same file changes nothing, and succeeds.
 
@@ -80,7 +80,8 @@ cluster key is being rotated.
 
   sudo lockctl user rotate ci --file new.lockd`,
 		Flags: []cli.Flag{
-			fileFlag(), &cli.BoolFlag{Name: "now", Usage: "revoke all earlier tokens at once, including the one in use"},
+			fileFlag(),
+			&cli.BoolFlag{Name: "now", Usage: "revoke all earlier tokens at once, including the one in use"},
 			&cli.BoolFlag{Name: "force", Usage: "revoke the former token although clients may still use it"},
 		},
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
@@ -203,7 +204,8 @@ can release it.
 		Flags: []cli.Flag{allowFlag(&rules), &cli.BoolFlag{Name: "none", Usage: "take all rules away"}},
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
 			if r.Bool("none") != (len(rules) == 0) {
-				return exit.Usagef("%s: give --allow RULE for each rule that the user is to have, or else --none", r.Command.HelpName)
+				return exit.Usagef("%s: give --allow RULE for each rule that the user should have, or else --none",
+					r.Command.HelpName)
 			}
 			a.sayRuleDoubts(rules)
 			old := readUser(ctx, r)
@@ -275,7 +277,7 @@ func (a *app) accessShow() *cli.Command {
 
 func (a *app) accessClose() *cli.Command {
 	return &cli.Command{
-		Name: "close", Usage: "make an open cluster refuse requests without a token, for good",
+		Name: "close", Usage: "make an open cluster refuse requests without a token, permanently",
 		Description: `It lists what clients without a token have, and the users who keep their access. Then it asks.
 
   sudo lockctl access close`,

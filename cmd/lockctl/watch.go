@@ -119,6 +119,6 @@ func (a *app) showEvents(ctx context.Context, c *cli.Context, cluster *client.Cl
 		if filter.After, err = lastEvent(ctx, c, cluster); err != nil {
 			return err
 		}
-		a.out.Say("events are missing here: no node has them any more. \"lockctl list\" shows the present state")
+		a.out.Say("events are missing here: no node has them any more. \"lockctl list\" shows the current state")
 	}
 }

@@ -122,7 +122,7 @@ func (p *program) recoverCommand() *cli.Command {
 		Name:  "recover",
 		Usage: "continue with this stopped node alone, after most members have lost their data or hit a bug",
 		Flags: withTokenFlags(
-			&cli.BoolFlag{Name: "apply", Usage: "carry the plan out"},
+			&cli.BoolFlag{Name: "apply", Usage: "carry out the plan"},
 			&cli.Uint64Flag{
 				Name: "drop-from", DefaultText: "none",
 				Usage: "agree to drop the log from entry `INDEX` on, if that entry hits a bug",

@@ -10,8 +10,9 @@ import (
 func (p *program) setAsideCommand() *cli.Command {
 	loader := &config.Loader{Installation: p.installation}
 	return &cli.Command{
-		Name:  "set-aside",
-		Usage: "move the data of this stopped node into a folder inside its data directory, to join or create a cluster",
+		Name: "set-aside",
+		Usage: "move the data of this stopped node into a folder inside its data directory, " +
+			"to join or create a cluster",
 		Description: "set-aside deletes nothing, and you can repeat it. Files that lockd has not made stay where " +
 			"they are, and so does the file of --cluster-key.",
 		Flags: loader.Flags(), OnUsageError: onUsageError,

@@ -44,10 +44,10 @@ func TestInitAndCheckConfigFindTheSameMistakesAndWriteNothing(t *testing.T) {
 	folder, ports := t.TempDir(), freePorts(t)
 	base := append([]string{"--data-dir", filepath.Join(folder, "data")}, ports...)
 	for flag, words := range map[string]string{
-		"--peer-advertise=0.0.0.0:7411":                         "stands for all addresses",
-		"--peer-advertise=[::]:7411":                            "stands for all addresses",
+		"--peer-advertise=0.0.0.0:7411":                         "means all addresses",
+		"--peer-advertise=[::]:7411":                            "means all addresses",
 		"--peer-listen=0.0.0.0:7411":                            "give it with --peer-advertise",
-		"--advertise=http://0.0.0.0:7410":                       "stands for all addresses",
+		"--advertise=http://0.0.0.0:7410":                       "means all addresses",
 		"--advertise=http://127.0.0.1:99999":                    "from 1 to 65535",
 		"--snapshot-bytes=0MB":                                  "cannot be turned off",
 		"--snapshot-entries=0":                                  "cannot be turned off",

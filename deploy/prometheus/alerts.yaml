@@ -39,7 +39,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: A node serves, but has stopped doing one of its tasks.
+          summary: A node is serving, but has stopped doing one of its tasks.
           runbook_url: docs/ALERTS.md#lockdtaskfails
       - alert: LockdTwoClusters
         expr: lockd_other_cluster_callers > 0
@@ -119,7 +119,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The leader changes again and again.
+          summary: The leader keeps changing.
           runbook_url: docs/ALERTS.md#lockdfrequentelections
       - alert: LockdMemberLags
         expr: max by (job, member) (lockd_replication_lag_entries) > 1000
@@ -188,7 +188,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: Requests are refused for a fault or a limit of the cluster.
+          summary: Requests are refused because of a cluster fault or limit.
           runbook_url: docs/ALERTS.md#lockdrequestsfail
       - alert: LockdHoldsExpire
         expr: max by (job) (rate(lockd_expiries_total[5m])) > 0

@@ -207,7 +207,7 @@ tests:
       - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
         eval_time: 90m
         exp_samples: [{labels: '{alertname="LockdTablesDiffer"}', value: 1}]
-  - name: The leader changes again and again
+  - name: The leader keeps changing
     interval: 1m
     input_series:
       - {series: 'lockd_elections_total{job="lockd",instance="n1"}', values: '0+1x95'}
@@ -347,7 +347,7 @@ tests:
       - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
         eval_time: 90m
         exp_samples: [{labels: '{alertname="LockdCertificateExpires"}', value: 1}]
-  - name: Requests are refused for a fault or a limit of the cluster
+  - name: Requests are refused because of a cluster fault or limit
     interval: 1m
     input_series:
       - {series: 'lockd_refusals_total{job="lockd",instance="n1",code="overloaded"}', values: '0+5x95'}

@@ -16,7 +16,7 @@ import (
 const magic = "lockd backup\n"
 
 // ErrDamaged is wrapped by the error for a file that is not as Write has made it.
-var ErrDamaged = errors.New("damaged, cut short, or no backup of lockd")
+var ErrDamaged = errors.New("damaged, cut short, or not a lockd backup")
 
 // Info describes a backup.
 type Info struct {
@@ -55,7 +55,7 @@ func Write(to io.Writer, info Info, snapshot func(io.Writer) error) error {
 func Read(file *os.File) (info Info, snapshot io.Reader, err error) {
 	size, err := file.Seek(0, io.SeekEnd)
 	if err != nil {
-		return info, nil, fmt.Errorf("%w: a backup is read twice, so it must be a file and no pipe", err)
+		return info, nil, fmt.Errorf("%w: a backup is read twice, so it must be a file, not a pipe", err)
 	}
 	size = max(0, size-sha256.Size)
 	sum, stored := sha256.New(), make([]byte, sha256.Size)

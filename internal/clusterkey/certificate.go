@@ -123,7 +123,7 @@ func (k *Keys) identify(chain []*x509.Certificate) (Peer, error) {
 				return Peer{ID: id, KeyID: key.pin.keyID(), Newcomer: true, Until: leaf.NotAfter}, nil
 			}
 		}
-		return Peer{}, fmt.Errorf("%w: the join token for %s is of another cluster or from before a restore, "+
+		return Peer{}, fmt.Errorf("%w: the join token for %s is for another cluster or from before a restore, "+
 			"or the key was dropped", ErrUnknownKey, id)
 	}
 	keyID := pinOf(public).keyID()

@@ -38,5 +38,6 @@ func wordInDetail(p *api.Problem, before, after string) string {
 
 // LacksLongWaits reports whether the node or the cluster has refused a wait because it allows only 24 hours.
 func LacksLongWaits(p *api.Problem) bool {
-	return FieldAboveLevel(p) == "wait" || wordInDetail(p, `field "wait" is `, "; send a value from 0s to 24h0m0s") != ""
+	return FieldAboveLevel(p) == "wait" ||
+		wordInDetail(p, `field "wait" is `, "; send a value from 0s to 24h0m0s") != ""
 }

@@ -98,7 +98,8 @@ func TestAFileThatIsNoSocketStays(t *testing.T) {
 	if err := os.WriteFile(path, []byte("valuable"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Listen(path, slog.New(slog.DiscardHandler)); err == nil || !strings.Contains(err.Error(), "not a socket") {
+	if _, err := Listen(path, slog.New(slog.DiscardHandler)); err == nil ||
+		!strings.Contains(err.Error(), "not a socket") {
 		t.Error(err)
 	}
 	if text, err := os.ReadFile(path); string(text) != "valuable" || err != nil {

@@ -11,11 +11,11 @@ fi
 systemctl daemon-reload
 if systemctl is-active --quiet lockd.service; then
 	# The nodes take turns. A cluster that cannot spare this one must not fail the upgrade of other packages.
-	/usr/bin/lockd restart || echo "lockd: WARNING: the new version is installed, but does not serve. When 'lockctl status' shows all nodes, run 'lockd restart'." >&2
+	/usr/bin/lockd restart || echo "lockd: WARNING: the new version is installed, but is not serving. When 'lockctl status' shows all nodes, run 'lockd restart'." >&2
 elif [ "$(systemctl is-active lockd.service)" = activating ]; then
 	systemctl restart --no-block lockd.service # it does not serve yet, so the cluster can spare it
 elif [ -e /var/lib/lockd/cluster.json ]; then
-	echo "lockd: this machine is a member, but its node does not run. Start it with 'systemctl enable --now lockd'."
+	echo "lockd: this machine is a member, but its node is not running. Start it with 'systemctl enable --now lockd'."
 else
-	echo "lockd: nothing runs yet. Found a cluster with 'sudo lockd init', or run the 'lockd join' line of one."
+	echo "lockd: nothing runs yet. Create a cluster with 'sudo lockd init', or join one with its 'lockd join' line."
 fi

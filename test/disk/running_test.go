@@ -14,7 +14,8 @@ import (
 )
 
 // remedy is the last message of a running node whose disk fails.
-const remedy = "the process exits so that the other members can continue; check the disk (space, health, mount), then start the node again"
+const remedy = "the process exits so that the other members can continue; " +
+	"check the disk (space, health, mount), then start the node again"
 
 // A fault breaks the disk of one node.
 type fault struct {

@@ -61,7 +61,7 @@ func TestInitAndJoinCanBeRepeated(t *testing.T) {
 	beside(t, n2, 1, "nothing was moved", "set-aside")
 	otherKey := filepath.Join(t.TempDir(), "other.key")
 	real.NewKey(t, otherKey)
-	beside(t, n2, 1, "of another cluster", lineOf(t, n1, otherKey, "n2-00000000")...)
+	beside(t, n2, 1, "for another cluster", lineOf(t, n1, otherKey, "n2-00000000")...)
 
 	n2.Stop()
 	n2.Start() // with the same join line

@@ -135,7 +135,7 @@ func TestOldMembersStopAfterARecovery(t *testing.T) {
 	n1.Kill()
 	n1.Command, n1.Args = "", nil
 	for _, n := range others { // they remember
-		endsWith(t, n, 1, "gone on without this node", "")
+		endsWith(t, n, 1, "continued without this node", "")
 		if err := os.RemoveAll(n.Dir); err != nil {
 			t.Fatal(err)
 		}

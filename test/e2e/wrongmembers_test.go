@@ -20,7 +20,7 @@ func wrongMember(s *scene) {
 	s.lockctl(s.n1, 1, "the cluster would stop", "member", "remove", "n1", "n2")
 	s.lockd(s.n2, 1, "Keep these data", "set-aside")
 	s.n2.Kill()
-	out := s.lockd(s.n2, 0, "are no majority", "set-aside")
+	out := s.lockd(s.n2, 0, "are not a majority", "set-aside")
 	s.lockd(s.n2, 0, "nothing to set aside", "set-aside")
 	s.must(exec.Command("sh", "-c", regexp.MustCompile(`sh -c .*`).FindString(out)).Run())
 	s.n2.Start()
@@ -63,7 +63,7 @@ func joinKilled(s *scene) {
 }
 
 func replaceTwice(s *scene) {
-	s.lockctl(s.n1, 0, "n3 runs and has its data", "member", "replace", "n3")
+	s.lockctl(s.n1, 0, "n3 is running and has its data", "member", "replace", "n3")
 	line := s.lockctl(s.n1, 0, "", "member", "replace", "n3")
 	s.lockd(s.n2, 0, "run it on that machine", strings.Fields(line)[2:5]...)
 }
@@ -72,7 +72,7 @@ func replaceTwice(s *scene) {
 func replaceWrongMember(s *scene) {
 	s.loseDisk(s.n3)
 	s.c.AwaitReady(s.n1, s.n2)
-	line := s.lockctl(s.n1, 0, "n2 runs and has its data", "member", "replace", "n2")
+	line := s.lockctl(s.n1, 0, "n2 is running and has its data", "member", "replace", "n2")
 	s.n2.Name, s.n3.Name = "n3", "n2"
 	s.n2, s.n3 = s.n3, s.n2
 	s.join(s.n2, line)

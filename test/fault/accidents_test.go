@@ -14,12 +14,12 @@ const refused = `n1,n2,n3,n4$ refused() { local words=$1 out; shift; ! out=$("$@
 // A firewall's reload keeps the open connections.
 const newConnections = `n1,n2,n3$ close() { iptables -A INPUT -p tcp --syn --dport $1 -j REJECT; }
 	n3$ close 7411
-	n1,n2,n3? refused 'WARNING.*no new connection gets to n3' lockctl check
-	n1$ lockctl status 2>&1 | grep 'n2 reports: no new connection gets to n3'
-	n3$ lockd check-config | grep 'Warning: n1 reports: no new connection gets to n3'
+	n1,n2,n3? refused 'WARNING.*no new connection reaches n3' lockctl check
+	n1$ lockctl status 2>&1 | grep 'n2 reports: no new connection reaches n3'
+	n3$ lockd check-config | grep 'Warning: n1 reports: no new connection reaches n3'
 	n1$ curl -s --unix-socket /run/lockd/lockd.sock localhost/metrics | grep '^lockd_connection_obstacles 1'
 	n3$ pid=$(</run/lockd.pid); lockd restart >waits 2>&1 &
-	n3? grep 'Waiting: n1 reports: no new connection gets to n3' waits
+	n3? grep 'Waiting: n1 reports: no new connection reaches n3' waits
 	n3$ kill -0 $pid && iptables -F && wait $! && ! kill -0 $pid
 	n1? lockctl check
 
@@ -72,7 +72,7 @@ const joinBehindAFirewall = `n1? lockctl check | grep 'OK.*3 of 3'
 	n3$ close 7411
 	n4$ make install
 	n1$ lockctl member invite n4 | grep -o 'lockd join.*' >line
-	n4$ refused 'n3 runs, but takes no new connections' $(<line)`
+	n4$ refused 'n3 is running, but accepts no new connections' $(<line)`
 
 func TestOperationsMeetOrdinaryAccidents(t *testing.T) {
 	inMemoryAndParallel(t)

@@ -231,7 +231,8 @@ func TestOperationsRestartGivesUpIfTheOthersNeedTheNode(t *testing.T) {
 	inMemoryAndParallel(t)
 	c := real.Start(t, binaries, 3, "--timing-multiplier=10")
 	c.Nodes[2].Kill()
-	expectExit(t, 75, "the old process runs on: without n1 there would be no majority; down or behind: n3", binaries.Lockd(), "restart", "--socket", c.Nodes[0].Socket())
+	expectExit(t, 75, "the old process is still running: without n1 there would be no majority; down or behind: n3",
+		binaries.Lockd(), "restart", "--socket", c.Nodes[0].Socket())
 	if _, key := c.Nodes[0].Get("/v1/keys/lockd/restart"); c.Nodes[0].Said("stopping") || !strings.Contains(string(key), `"occupied":false`) {
 		t.Errorf("the node was stopped, or the lock is left: %s", key)
 	}

@@ -39,7 +39,8 @@ var cancelledOverSSH = shellCheck(`
 	for flags in '' -tt; do
 		slowly lockctl run cancelled -- lockctl ssh $flags web1 'cd / && deploy.sh 72; true'; kill $!; wait
 		await '! deploying'
-		slowly lockctl run cancelled -- sh -c "exec ssh $flags"' web1 lockctl fence cancelled $LOCKD_FENCE -- deploy.sh 73'
+		slowly lockctl run cancelled -- \
+			sh -c "exec ssh $flags"' web1 lockctl fence cancelled $LOCKD_FENCE -- deploy.sh 73'
 		kill $!; wait; await '! deploying'
 	done
 	stored`, "70")

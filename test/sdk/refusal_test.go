@@ -40,7 +40,7 @@ func TestARefusalSaysWhatIsInTheWay(t *testing.T) {
 		{errorOf(c.TryLock(ctx, "no/window")), "no/window is closed until 20"},
 		{errorOf(c.TryLock(ctx, "no/delay")), "no/delay is closed for the lock delay"},
 		{errorOf(c.TryLock(ctx, "no/queue", client.Shared())), "no/queue has a queue"},
-		{errorOf(c.Lock(ctx, "no/ref", client.WithRun("writer"))), "already waits for another lock"},
+		{errorOf(c.Lock(ctx, "no/ref", client.WithRun("writer"))), "already waiting for another lock"},
 		{errorOf(c.AcquireKey(ctx, "no/key", append(who, client.Limit(1))...)), "limit 2 and cannot lower it; release"},
 	} {
 		if !errors.As(tc.err, new(*client.Error)) || !regexp.MustCompile(tc.want).MatchString(tc.err.Error()) {

@@ -34,7 +34,7 @@ func (r *request) acquire(kind gate.Kind, op *gate.Acquire, f acquireFields) ope
 	checkRange(r, "min_hold", op.MinHold, 0, gate.MaxWindow)
 	checkRange(r, "keep_on_failure", op.KeepOnFailure, time.Second, gate.MaxHoldFor)
 	if op.Reason == "" && (op.First || op.Through != "") {
-		r.refuseField("reason", "is missing; with first or through, say why, for those who wait")
+		r.refuseField("reason", "is missing; with first or through, say why, for the waiting jobs")
 	}
 	poll := api.DefaultPoll
 	if f.poll != nil {

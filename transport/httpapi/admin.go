@@ -126,7 +126,7 @@ func (h *adminHandler) finishUpgrade(x *exchange, r *request) *api.Problem {
 func (h *adminHandler) restart(x *exchange, r *request) *api.Problem {
 	if r.readOptional(new(struct{})); h.config.Restart == nil {
 		r.refuse(api.NewProblem(api.CodeUpgradeRefused,
-			"a service manager has started this node; have that restart it"))
+			"a service manager has started this node; restart it through the service manager"))
 	}
 	if r.problem != nil {
 		return r.problem

@@ -9,7 +9,8 @@ import (
 func TestARefusedBuildIsToldBothNumbers(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
 		acquire := func(run, build string) *answer {
-			return h.post("/v1/locks/acquire", `{"ref":"prod/x","ttl":"1m","run_id":"`+run+`","build_number":`+build+"}")
+			return h.post("/v1/locks/acquire",
+				`{"ref":"prod/x","ttl":"1m","run_id":"`+run+`","build_number":`+build+"}")
 		}
 		acquire("new", "42").is(200)
 		if p := acquire("old", "41").problem(api.CodeSuperseded); p.BuildNumber != 41 || p.SupersededByBuild != 42 {

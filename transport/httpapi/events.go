@@ -178,7 +178,7 @@ func (s *eventStream) next(ctx context.Context, subscription *cluster.Subscripti
 	case errors.Is(err, cluster.ErrTooOld):
 		s.handler.metrics.dropped.Inc()
 		s.sendDropped(api.NewProblem(api.CodeTooOld, "this reader was too slow and events are gone from this node; "+
-			"read the state anew and start a stream without Last-Event-ID"))
+			"read the state again and start a stream without Last-Event-ID"))
 	}
 	return false
 }

@@ -73,7 +73,7 @@ func promoteRequest(r *request) operation.Operation {
 	}
 	checkRange(r, "request", op.Request, 1, gate.MaxToken-1)
 	if op.Reason == "" {
-		r.refuseField("reason", "is missing; say why, for those who wait")
+		r.refuseField("reason", "is missing; say why, for the waiting jobs")
 	}
 	r.checkText("reason", op.Reason, gate.MaxReasonBytes)
 	if b.Client != nil {
@@ -97,7 +97,7 @@ func (r *request) askName(name gate.Name) operation.Operation {
 	if after := r.params.Get("after"); after != "" {
 		var ok bool
 		if q.Cursor, ok = readmodel.ParseCursor(after); !ok {
-			r.refuseField("after", "is not a place in the lists of one name; send next of the page before")
+			r.refuseField("after", "is not a valid cursor for one name; use next from the previous page")
 		}
 	}
 	return r.ask(q)
@@ -173,7 +173,7 @@ func getRun(r *request) operation.Operation {
 	if after := r.params.Get("after"); after != "" {
 		name, ok := readmodel.ParseNameCursor(after)
 		if !ok {
-			r.refuseField("after", "is not a place in the holds of a run; send next of the page before")
+			r.refuseField("after", "is not a valid cursor for a run; use next from the previous page")
 		}
 		q.Kind, q.After = name.Kind, asInJSON(name.Text)
 	}

@@ -16,5 +16,5 @@ func wrongMethod(path string, allowed []string) *api.Problem {
 
 func eventsGone() *api.Problem {
 	return api.NewProblem(api.CodeTooOld,
-		"the events after Last-Event-ID are gone from this node; read the state anew and start a stream without it")
+		"the events after Last-Event-ID are gone from this node; read the state again and start a stream without it")
 }

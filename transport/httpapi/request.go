@@ -287,7 +287,7 @@ func (r *request) listNames(kind gate.Kind) operation.Operation {
 func (r *request) nameParam(param string) string {
 	text := r.params.Get(param)
 	if len(text) > gate.MaxNameBytes || !utf8.ValidString(text) || strings.ContainsFunc(text, unicode.IsControl) {
-		r.refuseField(param, "is longer than 512 bytes, is not UTF-8, or has a control character; no name is like that")
+		r.refuseField(param, "is longer than 512 bytes, is not UTF-8, or has a control character; no name can match it")
 	}
 	return text
 }

@@ -271,7 +271,8 @@ func (s *Server) finish(x *exchange) {
 			"request", x.w.Header().Get(api.HeaderRequestID), "panic", crash, "stack", string(debug.Stack()))
 		if x.status == 0 {
 			x.refuse(api.NewProblem(api.CodeInternal,
-				"the node failed while answering; report this with the Lockd-Request-Id, and look before you retry"))
+				"the node failed while answering; report this with the Lockd-Request-Id, "+
+					"and check the state before you retry"))
 			crash = nil
 		} else {
 			crash = http.ErrAbortHandler // cut the connection

@@ -61,7 +61,7 @@ func listSessions(r *request) operation.Operation {
 	if after := r.params.Get("after"); after != "" {
 		id, ok := gate.ParseSessionID(after)
 		if !ok {
-			r.refuseField("after", "is not a session id; send next of the page before")
+			r.refuseField("after", "is not a session id; use next from the previous page")
 		}
 		q.Number = id.Number
 	}

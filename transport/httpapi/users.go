@@ -111,7 +111,7 @@ func (r *request) newToken(token string) (string, access.Hash) {
 	}
 	hash, err := usertoken.Hash(token)
 	if err != nil {
-		r.refuseField("token", "is not a token of lockd; leave it out, and the node makes one")
+		r.refuseField("token", "is not a lockd token; leave it out, and the node makes one")
 	}
 	return strings.TrimSpace(token), hash
 }
@@ -132,7 +132,7 @@ func (h *userHandler) changeUsers(x *exchange, r *request, op access.Op) (string
 	switch result, err := h.Node.ChangeUsers(x.r.Context(), &access.Command{Caller: x.who.Caller, Op: op}); {
 	case errors.Is(err, cluster.ErrOutcomeUnknown):
 		return "", api.NewProblem(api.CodeOutcomeUnknown,
-			"the change may have been made or may yet be; look with `lockctl user list` before you repeat it")
+			"the change may have been applied, or may still be; check `lockctl user list` before you retry")
 	case err != nil:
 		return "", operation.NodeProblem(err, nil)
 	case result.Code == access.Accepted:

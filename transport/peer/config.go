@@ -110,7 +110,7 @@ func (c *Config) Validate() error {
 	case c.Addr == "":
 		return fmt.Errorf("%w: Addr is empty", ErrConfig)
 	case !memberid.Valid(c.ID):
-		return fmt.Errorf("%w: ID %q is no member id", ErrConfig, c.ID)
+		return fmt.Errorf("%w: ID %q is not a member id", ErrConfig, c.ID)
 	case len(c.ClusterID) > MaxClusterIDBytes:
 		return fmt.Errorf("%w: ClusterID has %d bytes, %d are allowed", ErrConfig, len(c.ClusterID), MaxClusterIDBytes)
 	case c.Keys == nil || c.Book == nil:

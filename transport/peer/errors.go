@@ -27,7 +27,7 @@ var (
 	// ErrRemoved: one of the two nodes has been removed from the cluster.
 	ErrRemoved = errors.New("member removed")
 	// ErrSuperseded: a restored cluster has taken the place of the dialling node's.
-	ErrSuperseded = errors.New("the cluster has gone on without this node")
+	ErrSuperseded = errors.New("the cluster has continued without this node")
 	// ErrBelowLevel: the dialling node's build does not know the level of the cluster's log.
 	ErrBelowLevel = errors.New("this build is too old")
 	// ErrJoinRefused: the cluster does not take this newcomer.

@@ -396,7 +396,7 @@ func (p *Peer) refuse(conn *memberConn, h *hello, expired error, v othercluster.
 	case caller.Newcomer:
 		return p.refuseNewcomer(caller.ID, h.Nonce)
 	case needsMeeting && !p.joinMeeting(conn, h.Ticket):
-		return refusedNotMet, fmt.Sprintf("%s has not made sure yet that %s is no copy", self, caller.ID)
+		return refusedNotMet, fmt.Sprintf("%s has not yet verified that %s is not a copy", self, caller.ID)
 	}
 	return "", ""
 }
@@ -411,9 +411,9 @@ func (p *Peer) refusePredecessor(id string, v othercluster.Verdict) (refusal, re
 	return refusedSuperseded, fmt.Sprintf("it was restored as %s, to which %s belongs. If that was a mistake, keep "+
 		"the data here, and stop the restored node. If the old cluster still has a leader, replace both members "+
 		"there. If not, stop all nodes, and run `lockd recover --jumps 2` on the old member with the newest data. "+
-		"If it was no mistake, "+
+		"If it was intended, "+
 		"run `lockd set-aside` here, `lockctl member invite %s` there, and here the `lockd join` that it prints, "+
-		"or only start this node again if it has --initial-cluster", p.config.ClusterID, p.config.ID, memberid.Name(id))
+		"or just restart this node if it has --initial-cluster", p.config.ClusterID, p.config.ID, memberid.Name(id))
 }
 
 // refuseNewcomer is refuse for a node with a valid join token.

@@ -21,7 +21,7 @@ export async function askToBreak(name, hold, state, below, reason) {
       fact("Next", next(hold, state, below), (hold.mode === "exclusive" || hold.limit) && delay(session)),
       fact("Token", `${hold.token}. A later holder has another one and is not touched.`)),
     fields: reasonField("Your reason, for the history of the lock", true, reason),
-    confirm: "Break", isDangerous: true, gone: "This hold has ended meanwhile.",
+    confirm: "Break", isDangerous: true, gone: "This hold has already ended.",
     async act({ reason }) {
       await send("POST", `${pathOf(name)}/break`, { ...name, token: hold.token, reason });
       return `The hold of ${hold.run_id} was broken.`;
@@ -40,7 +40,7 @@ export function askToLift(name, hold, reason) {
       fact("Then", hold.failure ? "The failure counts as repaired." : "Its owner is not told.",
         " The history names you.")),
     fields: reasonField("Your reason, for the history of the lock", true, reason),
-    confirm: "Release", gone: "This hold has ended meanwhile.",
+    confirm: "Release", gone: "This hold has already ended.",
     async act({ reason }) {
       await send("POST", `${pathOf(name)}/break`, { ...name, token: hold.token, reason, lift: true });
       return `${nameText(name)} was released.`;

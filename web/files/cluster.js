@@ -36,7 +36,7 @@ function shortcoming({ id, state, suffrage, healthy, replaceable, applied_lag, t
 // nodesDown names the members that do not answer, or cannot acknowledge the next entry.
 export function nodesDown({ members }) {
   const down = members.filter((member) => (!member.healthy || member.not_ready) && member.state !== "joining");
-  return down.length > 0 && [down.map(({ id, healthy }) => h("b", { class: "bad" }, `${id} ${healthy ? "does no work" : "is down"}. `)),
+  return down.length > 0 && [down.map(({ id, healthy }) => h("b", { class: "bad" }, `${id} ${healthy ? "is not working" : "is down"}. `)),
     h("code", {}, "lockctl check"), " says what to do."];
 }
 
@@ -44,7 +44,7 @@ export function nodesDown({ members }) {
 export function withoutLeader(status) {
   const command = (line) => h("code", {}, line);
   if (quorum(status).canCommit) {
-    return ["Enough nodes answer to elect one. If this lasts, run ", command("lockctl check"), "."];
+    return ["Enough nodes answer to elect one. If this persists, run ", command("lockctl check"), "."];
   }
   const missing = status.members.filter((member) => member.suffrage === "voter" && !member.healthy);
   const names = separated(" and ", missing.map((member) => linkToNode(member, member.id) || member.id));
@@ -99,7 +99,7 @@ function node(member) {
       changes || (!healthy ? "✕ does not answer" : member.suffrage === "voter" ? member.role : "without a vote")),
     h("td", {}, healthy && number(member.applied_lag)),
     h("td", { class: percent < 20 && "warn" }, disk && `${bytes(disk.free_bytes)}, ${percent < 20 ? "only " : ""}${percent} %`),
-    member.stalled_ms ? h("td", { class: "bad" }, `✕ stands still for ${duration(member.stalled_ms)}`)
+    member.stalled_ms ? h("td", { class: "bad" }, `✕ stalled for ${duration(member.stalled_ms)}`)
       : delay(member.fsync_ms, "slow"),
     delay(member.round_trip_ms, "long"),
     h("td", {}, member.version), h("td", {}, linkToNode(member, member.client_url)), h("td", {}, member.peer_addr));

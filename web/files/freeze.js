@@ -35,10 +35,11 @@ export const askToFreezeDevice = ({ ref }) => askToSet({ ref, reason: "out of se
 });
 
 export const askToMoveEnd = (freeze) => askToSet(freeze, {
-  title: ["Move the end of this freeze of ", path(freeze.ref)], confirm: "Move it", end: freeze.ends_at ? "2h" : "",
+  title: ["Change the expiry of this freeze of ", path(freeze.ref)], confirm: "Change it",
+  end: freeze.ends_at ? "2h" : "",
   facts: [h("dl", {}, freezeFacts(freeze)),
     h("p", {},
-      "It gets your name, and the new end even if that is earlier. To leave it as it is, add a freeze instead.")],
+      "It gets your name, and the new expiry even if that is earlier. To leave it as it is, add a freeze instead.")],
   preview: async ({ reason, end }) => [timeLost(freeze, end),
     reason !== freeze.reason && h("p", { class: "warn" }, "This replaces the reason “", text(freeze.reason), "”.")],
 });
@@ -49,7 +50,7 @@ function askToSet(freeze, { title, confirm, facts, nameField, preview, end = "2h
   ask({
     title, confirm, facts, preview,
     fields: [nameField, reasonField("Your reason, for the waiting jobs", Boolean(freeze.ref), freeze.reason),
-      choiceField("end", "From now, it ends by itself after", endChoices("removed"), end)],
+      choiceField("end", "From now, it expires after", endChoices("removed"), end)],
     async act({ ref = freeze.ref, reason, end, anyway }) {
       if (nameField) await requireKnown(ref, anyway);
       if (freeze.id) await requireUnchanged(freeze);
@@ -64,7 +65,7 @@ function askToSet(freeze, { title, confirm, facts, nameField, preview, end = "2h
 async function requireUnchanged({ ref, id, reason, ends_at }) {
   const { freezes } = await get("freezes", { ref, limit: 1000 });
   const present = freezes.find((other) => other.ref === ref && other.id === id);
-  if (!present) throw new Error("This freeze has ended meanwhile. Nothing was changed.");
+  if (!present) throw new Error("This freeze has already ended. Nothing was changed.");
   if (present.reason !== reason || present.ends_at !== ends_at) {
     throw new Error("This freeze was changed meanwhile. Cancel, and look at it again.");
   }
@@ -76,7 +77,7 @@ export async function askToUnfreeze(freeze) {
   ask({
     title: ["Unfreeze ", path(ref), "?"],
     facts: h("dl", {}, freezeFacts(freeze), state && fact("Then", afterwards(freeze, state))),
-    confirm: "Unfreeze", gone: "This freeze has ended meanwhile.",
+    confirm: "Unfreeze", gone: "This freeze has already ended.",
     async act() {
       const { removed } = await send("POST", "freezes/remove", { ref, id });
       if (removed.length === 0) throw Object.assign(new Error(), { code: "not_held" });

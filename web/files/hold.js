@@ -24,7 +24,7 @@ const ends = endChoices("released");
 export function timeLost({ ends_at }, end) {
   if (!end) return false;
   const warning = (...words) => h("p", {}, h("b", { class: "warn" }, "▲ ", words));
-  if (!ends_at) return warning("It has no end now. After this change it ends by itself.");
+  if (!ends_at) return warning("It has no expiry now. After this change it will expire.");
   const lostMS = Date.parse(ends_at) - Date.now() - parseInt(end) * (end.endsWith("h") ? 3600000 : 60000);
   return lostMS > 60000 &&
     warning(`This shortens it by ${briefDuration(lostMS)}. It would have lasted until `, time(ends_at), ".");
@@ -78,18 +78,20 @@ function askForHold(status, access, { title, confirm, facts, names, nameField, i
   ask({
     title, confirm,
     facts: [h("p", {}, facts,
-      " Present holders finish first: the request waits for them for up to an hour, even if you ",
+      " Current holders finish first: the request waits for them for up to an hour, even if you ",
       "close this page."),
-    isUrgent && h("p", { class: "warn" }, "This is a lock, and no freeze. ", hasLevel4(status)
-      ? ["A freeze takes effect at once, and needs the rule ", h("code", {}, "break"), "."] : needsLevel4(status))],
+    isUrgent && h("p", { class: "warn" }, "This is a lock, not a freeze. ", hasLevel4(status)
+      ? ["A freeze takes effect at once, and needs ", h("code", {}, "break"), " permission."]
+      : needsLevel4(status))],
     fields: [
       nameField, reasonField("Your reason, for those who want the lock", isNamed, reason),
-      hasLevel2(status) ? choiceField("end", "It ends by itself after", ends.filter(([span]) => span || isUrgent), end)
-        : h("p", {}, "It stays until it is released. An end needs ", h("code", {}, "lockctl upgrade finish"), "."),
+      hasLevel2(status) ? choiceField("end", "It expires after", ends.filter(([span]) => span || isUrgent), end)
+        : h("p", {}, "It stays until it is released. An expiry needs ", h("code", {}, "lockctl upgrade finish"), "."),
       isUrgent && (hasLevel3(status) && mayBreakSome(access)
-        ? checkField("first", "Go first, so that the requests that already wait do not run before it", true)
-        : h("p", { class: "warn" }, "Requests that already wait still run before it. Going first needs ",
-          hasLevel3(status) ? ["the rule ", h("code", {}, "break")] : h("code", {}, "lockctl upgrade finish"), ".")),
+        ? checkField("first", "Go first, ahead of the requests that are already waiting", true)
+        : h("p", { class: "warn" }, "Requests that are already waiting still run before it. Going first needs ",
+          hasLevel3(status) ? [h("code", {}, "break"), " permission"]
+            : h("code", {}, "lockctl upgrade finish"), ".")),
     ],
     preview: async (values) => hasLevel4(status) && coveragePreview(values),
     async act({ ref = names.ref, reason, end, first, anyway }) {
@@ -108,7 +110,7 @@ export function askToRelease(name, hold) {
   ask({
     title: ["Release ", path(nameText(name)), "?"],
     facts: h("dl", {}, holdInBrief(hold)),
-    confirm: "Release", gone: "This hold has ended meanwhile.",
+    confirm: "Release", gone: "This hold has already ended.",
     async act() {
       await send("POST", `${pathOf(name)}/release`, { ...name, run_id: hold.run_id, token: hold.token });
       return `${nameText(name)} was released.`;
@@ -118,15 +120,15 @@ export function askToRelease(name, hold) {
 
 export function askToExtend({ ref }, hold) {
   ask({
-    title: ["Move the end of ", path(ref)],
+    title: ["Change the expiry of ", path(ref)],
     facts: h("dl", {}, holdInBrief(hold), fact("Ends", hold.ends_at ? endOf(hold) : "when it is released")),
-    fields: choiceField("end", "From now, it ends by itself after", ends, "2h"),
-    confirm: "Move it", gone: "This hold has ended meanwhile.",
+    fields: choiceField("end", "From now, it expires after", ends, "2h"),
+    confirm: "Change it", gone: "This hold has already ended.",
     preview: async ({ end }) => timeLost(hold, end),
     async act({ end }) {
       const { run_id, mode, scope } = hold;
       await send("POST", "locks/acquire", { ref, mode, scope, run_id, extend: true, hold_for: end || undefined });
-      return `${ref} has a new end.`;
+      return `${ref} has a new expiry.`;
     },
   });
 }

@@ -99,7 +99,7 @@ function pages({ names, total, partial }, skip) {
   return h("p", { class: "pages sub" },
     h("span", {}, names.length < total && `${number(Math.min(skip + 1, end))} to ${number(end)} of `, count(total, "name"),
       address().get("order") === "tree" ? " at the top." : ".",
-      partial && " There are too many to look at all. Search for the beginning of a name to find any other."),
+      partial && " There are too many to scan. Search for the beginning of a name to find any other."),
     skip > 0 && h("a", { "data-key": "previous", href: link({ skip: Math.max(0, Math.min(skip, total) - pageSize) }) }, "Previous"),
     end < total && h("a", { "data-key": "next", href: link({ skip: end }) }, "Next"));
 }

@@ -46,7 +46,7 @@ export async function lock(name, status, access) {
   const holdActions = (hold) => [
     !consistency && mayRelease(hold, access) && button("primary", "Release …", () => askToRelease(name, hold)),
     mayLock && hasLevel3(status) && mayRelease(hold, access) &&
-      button("plain", "Move its end …", () => askToExtend(name, hold)),
+      button("plain", "Change expiry …", () => askToExtend(name, hold)),
     mayBreak && hasLevel4(status) && !mayRelease(hold, access) && isLiftable(hold) &&
       button("primary", "Release …", () => askToLift(name, hold)),
     mayBreak && button("danger", "Break …", () => askToBreak(name, hold, state, references)),
@@ -121,7 +121,7 @@ function freezeNotice(freeze, { ref }, mayBreak) {
         freezeFacts(freeze)),
     isHere && mayBreak && h("div", { class: "actions" },
       button("primary", "Unfreeze …", () => askToUnfreeze(freeze)),
-      button("plain", "Move its end …", () => askToMoveEnd(freeze))));
+      button("plain", "Change expiry …", () => askToMoveEnd(freeze))));
 }
 
 async function stillRunning({ ref }, consistency) {

@@ -149,7 +149,7 @@ function gaps({ from, to, keptSince, readSince, hasMoreOngoing }, { name, words 
     knownFrom > from && !name.ref && !name.key && h("p", {}, words.length === 1
       ? h("a", { href: linkToTimeline({ ref: words[0] }) }, "Open the tree ", path(words[0]))
       : "A single tree may go further back. Type its name into the filter."),
-    hasMoreOngoing && h("p", {}, h("b", {}, "Some present holds and waits are left out, "),
+    hasMoreOngoing && h("p", {}, h("b", {}, "Some current holds and waits are left out, "),
       "so the figures may be too low. Choose a smaller tree."),
   ];
   return notes.some(Boolean) && h("div", { class: "notice", "data-key": "gaps" }, notes);

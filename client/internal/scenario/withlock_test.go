@@ -49,11 +49,12 @@ var blockOutcomes = map[string]struct {
 	panics  any
 	record  string
 }{
-	"nil":    {func(block) error { return nil }, nil, nil, "succeeded true, failures 0"},
-	"error":  {func(block) error { return errWork }, errWork, nil, "succeeded false, failures 1, kept: disk full"},
-	"panic":  {func(block) error { panic(7) }, nil, 7, "succeeded false, failures 1, kept: panic: 7"},
-	"lost":   {block.loseLock, client.ErrLost, nil, "succeeded false, failures 0"},
-	"closed": {func(b block) error { return b.closeAndWork(nil) }, client.ErrClosed, nil, "succeeded false, failures 0"},
+	"nil":   {func(block) error { return nil }, nil, nil, "succeeded true, failures 0"},
+	"error": {func(block) error { return errWork }, errWork, nil, "succeeded false, failures 1, kept: disk full"},
+	"panic": {func(block) error { panic(7) }, nil, 7, "succeeded false, failures 1, kept: panic: 7"},
+	"lost":  {block.loseLock, client.ErrLost, nil, "succeeded false, failures 0"},
+	"closed": {func(b block) error { return b.closeAndWork(nil) },
+		client.ErrClosed, nil, "succeeded false, failures 0"},
 	"closed with an error": {func(b block) error { return b.closeAndWork(errWork) }, errWork, nil,
 		"succeeded false, failures 0, kept: disk full"},
 	"Goexit": {func(block) error { runtime.Goexit(); return nil }, nil, nil,

@@ -121,7 +121,7 @@ func (t *Transport) open(node string, slot *streamSlot) {
 
 // errNoStream says that the node, or a proxy before it, answers but does not support
 // streams.
-var errNoStream = errors.New("the node takes no streams")
+var errNoStream = errors.New("the node does not accept streams")
 
 // refusesStreams reports whether the response to a failed handshake, which may be nil, is a reason to
 // use HTTP for a while. A node that starts or stops will take streams as soon as it serves again.

@@ -344,7 +344,7 @@ class Caller:
     def _unavailable(self) -> Unavailable:
         nodes = (f"{without_lane(address)}: {self._failures.get(address, 'no response')}"
                  for address in self.cluster.addresses)
-        return Unavailable("no node serves; " + "; ".join(nodes))
+        return Unavailable("no node is available; " + "; ".join(nodes))
 
     async def _pause_polling(self, limit: Limit, sent: float) -> None:
         """Waits before a queued request is sent again, unless it can wait at a node."""

@@ -43,7 +43,7 @@ def read_credentials(source: str) -> dict[str, Any]:
     except UnicodeError:
         why = BROKEN_TEXT
     except (OSError, ValueError, KeyError, TypeError) as error:
-        why = getattr(error, "strerror", "cut off or something else")  # never the token
+        why = getattr(error, "strerror", "cut off or invalid")  # never the token
     raise Error(f"credentials: {why}; use the file that `lockctl user add` has written, or its content")
 
 
@@ -78,7 +78,7 @@ def check_addresses(listed: str | Sequence[str], has_token: bool) -> list[str]:
         if url.scheme not in ("http", "https") or not url.hostname:
             raise Error(f"the address {address} is not a URL such as https://10.0.0.1:7410")
         if has_token and url.scheme == "http" and not is_loopback(url.hostname):
-            raise Error(f"everybody on the way to {address} could read the token: use https://")
+            raise Error(f"anyone on the path to {address} could read the token: use https://")
     return list(dict.fromkeys(without_lane(address).rstrip("/") for address in listed))
 
 

@@ -6,7 +6,7 @@ from datetime import datetime
 from typing import Any, Mapping, NamedTuple
 
 ADVICE = {
-    "already_waiting": "the run already waits for another lock; wait for that first, or use another run_id",
+    "already_waiting": "the run is already waiting for another lock; wait for that first, or use another run_id",
     "limit_mismatch": "the run holds the name with a higher limit, or with none; release it first",
     "session_not_found": "the session of this client has expired or was closed",
     "overloaded": "the cluster has too many requests, holds or sessions, perhaps from this user or address alone",

@@ -58,7 +58,7 @@ export interface CallOptions {
 export const duration = (ms = 0): string | undefined => (ms > 0 ? `${Math.ceil(ms)}ms` : undefined);
 
 function readCredentials(source: string): Json {
-  let why = "cut off or something else"; // never the token
+  let why = "cut off or invalid"; // never the token
   try {
     const found = JSON.parse((source.trim().startsWith("{") ? source : readText(source)).trim());
     if (typeof found.token === "string") return found;
@@ -91,7 +91,7 @@ function checkAddresses(addresses: string[], hasToken: boolean): string[] {
       throw new LockdError(`the address ${address} is not a URL such as https://10.0.0.1:7410`);
     }
     if (hasToken && address.startsWith("http:") && !isLoopback(new URL(address).hostname)) {
-      throw new LockdError(`everybody on the way to ${address} could read the token: use https://`);
+      throw new LockdError(`anyone on the path to ${address} could read the token: use https://`);
     }
   }
   return [...new Set(addresses.map((address) => address.replace(/\/+$/, "")))];
@@ -279,7 +279,7 @@ export class Cluster {
       }
       if (tried.add(address).size >= nodes) tried.clear();
       if (!deadline.allowsRetry() || count(/CERT|SIGNATURE/) === nodes) {
-        throw new Unavailable(["no node serves", ...[...failures].map(([node, failure]) => `${withoutLane(node)}: ${failure.message || failure.code}`)].join("; "));
+        throw new Unavailable(["no node is available", ...[...failures].map(([node, failure]) => `${withoutLane(node)}: ${failure.message || failure.code}`)].join("; "));
       }
       const pauseMs = (Math.min(20 * attempts, attemptMs / 2, 1000) * (1 + Math.random())) / 2;
       const leftMs = Math.max(deadline.cutOff() - awake(), 0);

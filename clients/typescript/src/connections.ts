@@ -53,7 +53,7 @@ export function startRequest(pool: Pool, url: string, options: https.RequestOpti
   const turn = async () => {
     if (!isConnected && (await reaches(proxy, node, options)) && !isConnected) {
       proxied.add(node);
-      request.destroy(new Error(`it takes no connection, so ${proxy.name} is used`));
+      request.destroy(new Error(`it accepts no connections, so ${proxy.name} is used`));
     }
   };
   const timer = setTimeout(turn, DIRECT_MS).unref();

@@ -16,7 +16,7 @@ export function lacksField(problem: Json, field: string): boolean {
 
 const TEXTS = new Map<string, (problem: Json) => string>(Object.entries({
   deadlock: (p: Json) => `waiting would close a cycle of runs${p.cycle ? `: ${p.cycle.join(" -> ")}` : ""}`,
-  already_waiting: () => "the run already waits for another lock; await that first, or use another runId",
+  already_waiting: () => "the run is already waiting for another lock; await that first, or use another runId",
   limit_mismatch: (p: Json) => (p.limit
     ? `the run holds the name with limit ${p.limit} and cannot lower it; release it first`
     : "the run shares the reference without a limit, and cannot add one; release it first"),

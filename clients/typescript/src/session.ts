@@ -110,7 +110,7 @@ function beginLease(cluster: Cluster, opened: Json, deadline: Deadline): Promise
   }
   batch.ids.push(opened.id);
   return new Promise((resolve, reject) => {
-    const stopTimer = whenDue(() => deadline.cutOff(), () => reject(new Unavailable("no node serves keepalives")));
+    const stopTimer = whenDue(() => deadline.cutOff(), () => reject(new Unavailable("no node answers keepalives")));
     batch.answer.then(({ body, sent }) => {
       deadline.noteAnswer();
       resolve(body.gone?.includes(opened.id) ? undefined : sent);

@@ -180,7 +180,7 @@ func (c *Campaigner) HandingOver() {
 
 // stand has raft ask for votes.
 func (c *Campaigner) stand(term uint64, lost raft.ServerID) {
-	c.config.Logger.Info("a majority has no leader: standing for election", "term", term, "last", lost)
+	c.config.Logger.Info("a majority has no leader: starting an election", "term", term, "last", lost)
 	c.mu.Lock()
 	isPreVoting := c.isPreVoting()
 	c.mu.Unlock()

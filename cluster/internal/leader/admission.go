@@ -80,7 +80,7 @@ func (a *admission) checkFence(p *batcher.Proposal) error {
 	if p.Term == 0 || p.Term == a.term && p.Tag.Number > a.fences[p.Tag.Origin] {
 		return nil
 	}
-	return fmt.Errorf("%w: it comes too late", env.ErrNotApplied)
+	return fmt.Errorf("%w: it arrived too late", env.ErrNotApplied)
 }
 
 // fence has checkFence refuse the commands up to last. The caller holds Replica.LockLog.

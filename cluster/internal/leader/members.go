@@ -26,7 +26,7 @@ func (t *Term) ChangeMembers(op membership.Op) (membership.Result, error) {
 	}
 	switch x := op.(type) {
 	case *membership.Bootstrap:
-		return membership.Result{}, fmt.Errorf("%w: the cluster has been founded", env.ErrInvalid)
+		return membership.Result{}, fmt.Errorf("%w: the cluster already exists", env.ErrInvalid)
 	case *membership.Join: // a newcomer asks again and again, and a refusal needs no entry
 		if _, refusal := t.replica.Members().Apply(op); refusal.Code != membership.Accepted {
 			return refusal, nil

@@ -89,7 +89,7 @@ func (t *Term) resignTo(ctx context.Context, to raft.ServerID) error {
 			err = ctx.Err()
 		}
 	}
-	return fmt.Errorf("%w: %s has not stood for election: %w", env.ErrTransferFailed,
+	return fmt.Errorf("%w: %s has not started an election: %w", env.ErrTransferFailed,
 		memberid.Display(string(to)), err)
 }
 

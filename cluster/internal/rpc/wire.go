@@ -93,7 +93,7 @@ func ErrorOf(status byte) error {
 	case StatusOverloaded:
 		return fmt.Errorf("%w: at the leader", env.ErrOverloaded)
 	case StatusNotApplied:
-		return fmt.Errorf("%w: the node asked does not lead", env.ErrNotApplied)
+		return fmt.Errorf("%w: the node asked is not the leader", env.ErrNotApplied)
 	case StatusExpiring:
 		return env.ErrExpiring
 	case StatusInvalid:

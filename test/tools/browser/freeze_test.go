@@ -55,7 +55,7 @@ func TestOneUserFreezesAndAColleagueExtendsAndUnfreezes(t *testing.T) {
 	b.signIn(c, "bob", "break *", "key=prod/api")
 	b.sees("#lock", "The freeze of prod does not cover this key")
 	b.show("ref=prod")
-	b.clickOn("Move its end")
+	b.clickOn("Change expiry")
 	b.sees("dialog", "Set by anna")
 	b.evaluate(`document.getElementById("action-end").value = "12h"`)
 	b.look("freeze-end")
@@ -91,7 +91,7 @@ func TestLiftingTheHoldsOfAnotherUserIsNoLoss(t *testing.T) {
 	b.sees("#lock", "(released after [^:]* by anna.*){2}")
 
 	b.signIn(c, "dev", "lock lab", "view=resources")
-	b.confirm("Take out of service", "no freeze.* needs the rule break")
+	b.confirm("Take out of service", "not a freeze.* needs break permission")
 	b.sees("#list tbody", "out of service lockd-page .* dev .* Release$")
 }
 

@@ -83,7 +83,7 @@ func TestMovingAnEndSaysWhatIsLost(t *testing.T) {
 	n, b := newPastNode(t, 0), newBrowser(t)
 	n.post("/v1/freezes/set", `{"ref":"prod","id":"f","reason":"audit","for":"336h"}`)
 	b.open(n.url + "/#ref=prod")
-	b.clickOn("Move its end")
+	b.clickOn("Change expiry")
 	b.press("weekend")
 	b.sees("#action-preview", "This shortens it by 13.9 days.* This replaces the reason “audit”")
 	b.look("freeze-shortened")
@@ -96,6 +96,6 @@ func TestMovingAnEndSaysWhatIsLost(t *testing.T) {
 	n.post("/v1/locks/acquire", `{"ref":"lab","run_id":"repair"}`)
 	b.show("ref=lab")
 	b.sees("#lock", "^lab .* Run repair")
-	b.clickOn("Move its end")
-	b.sees("#action-preview", "It has no end now")
+	b.clickOn("Change expiry")
+	b.sees("#action-preview", "It has no expiry now")
 }

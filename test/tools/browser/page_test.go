@@ -64,7 +64,7 @@ func TestFindOpenAndBreakByKeyboardWhileTheLeaderIsKilled(t *testing.T) {
 	c.release("prod/api", "ci-4712")
 	b.sees("#lock", "Holder pg_dump")
 	b.press("too late" + kb.Enter)
-	b.sees("dialog", "Holder deploy.sh on runner-5.*has ended meanwhile")
+	b.sees("dialog", "Holder deploy.sh on runner-5.*has already ended")
 	b.press(kb.Escape)
 
 	b.show("view=cluster")

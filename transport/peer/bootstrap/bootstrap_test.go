@@ -36,7 +36,8 @@ func TestWhichClusterANodeBelongsTo(t *testing.T) {
 		waits      string
 	}{
 		{"the first founds once all are empty", "n1", nodes{"b": empty("n2", all...), "c": empty("n3", all...)}, true, "", ""},
-		{"the others wait for it", "n2", nodes{"a": empty("n1", all...), "c": empty("n3", all...)}, false, "", "n1, which creates"},
+		{"the others wait for it", "n2", nodes{"a": empty("n1", all...), "c": empty("n3", all...)},
+			false, "", "n1, which creates"},
 		{"one is missing", "n1", nodes{"b": empty("n2", all...)}, false, "", "n3 at c (connection refused)"},
 		{"one has a log", "n1", nodes{"b": empty("n2", all...), "c": member("n3", true)}, false, "blue", ""},
 		{"one has a log and one is missing", "n1", nodes{"c": member("n3", true)}, false, "blue", ""},

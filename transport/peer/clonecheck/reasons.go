@@ -34,7 +34,8 @@ func outdated(witness, member string, ours, theirs record) refusal {
 			"its last contact with %s was at %s, but %s has seen %s at %s",
 			member, witness, clock(theirs.Written), witness, member, clock(ours.Written)),
 		advice: fmt.Sprintf("Stop this process. If the newest directory still exists, start %s there. If not, and the "+
-			"others have a leader, run: lockctl member replace %s. If several nodes went back to images, stop all "+
+			"others have a leader, run: lockctl member replace %s. "+
+			"If several nodes were reverted to VM snapshots, stop all "+
 			"and run 'lockd recover' on the newest (docs/OPERATIONS.md)", member, memberid.Display(member)),
 	}
 	if theirs.Number == (number{}) {

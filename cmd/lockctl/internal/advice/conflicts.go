@@ -54,7 +54,7 @@ func locateConflict(ctx context.Context, cluster *client.Client, c api.Conflict,
 	if len(c.Holders) == 0 {
 		if len(state.WaitingAbove) > 0 {
 			w := state.WaitingAbove[0]
-			return fmt.Sprintf("%s is below the tree %s, for which run %s waits before you",
+			return fmt.Sprintf("%s is below the tree %s, for which run %s is queued ahead of you",
 				name, render.Name(w.Ref), w.RunID)
 		}
 		if slots := BlockedSlots(locks.OfLock(state), 0); slots != "" {
@@ -105,14 +105,14 @@ func NotExtended(ctx context.Context, cluster *client.Client, run, ref string) s
 
 // UnchangedEnd says that an acquire has left the end of a hold as it was. askedForEnd is true with --for.
 func UnchangedEnd(l api.LockGrant, askedForEnd bool) string {
-	text := render.Name(l.Ref) + " still has no end"
+	text := render.Name(l.Ref) + " still has no expiry"
 	if !l.EndsAt.IsZero() {
-		text = render.Name(l.Ref) + " still ends at " + render.Time(l.EndsAt)
+		text = render.Name(l.Ref) + " still expires at " + render.Time(l.EndsAt)
 	}
 	if askedForEnd {
-		return text + ": --for does not change the end of a hold. To move it, add --extend"
+		return text + ": --for does not change a hold's expiry. To do that, add --extend"
 	}
-	return text + ". To remove that end, add --extend"
+	return text + ". To remove the expiry, add --extend"
 }
 
 // PartlyReleased replaces the message of err with a line for each reference, unless bad is empty.
@@ -141,7 +141,7 @@ func whyKept(ctx context.Context, cluster *client.Client, run string, give api.L
 	case err != nil:
 		return "run " + run + " does not hold it"
 	case slices.ContainsFunc(state.Holders, func(h api.Hold) bool { return h.RunID == run }) && give.Token != 0:
-		return fmt.Sprintf("run %s holds it with another token than %d", run, give.Token)
+		return fmt.Sprintf("run %s holds it with a token other than %d", run, give.Token)
 	case len(state.Holders) > 0 && state.Holders[0].RunID == "":
 		return render.Conflict("it", state.Holders)
 	case len(state.Holders) > 0 && state.Holders[0].Session == "" && isOfAnotherUser(ctx, cluster, state.Holders[0]):

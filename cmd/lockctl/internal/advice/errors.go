@@ -157,7 +157,7 @@ func ProfileFailed(err error) error {
 		return exit.Usagef("--node: %v", err)
 	}
 	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Problem.Code == api.CodeNotFound {
-		return fmt.Errorf("%w\nlockd 0.1.0 takes no profiles: upgrade the node", err)
+		return fmt.Errorf("%w\nlockd 0.1.0 does not support profiling: upgrade the node", err)
 	}
 	return err
 }

@@ -90,7 +90,7 @@ func keyHint(ctx context.Context, cluster *client.Client, name string, s Subject
 	if state.HolderCount+state.WaiterCount == 0 {
 		return ""
 	}
-	return fmt.Sprintf("the reference %s is in use, and is another lock than this key. See: lockctl why %s",
+	return fmt.Sprintf("the reference %s is in use, and is a different lock from this key. See: lockctl why %s",
 		render.Name(state.Ref), render.Pasteable(state.Ref))
 }
 
@@ -100,7 +100,7 @@ func referenceHint(ctx context.Context, cluster *client.Client, name string, s S
 	if s.MayRead(ctx, cluster, api.Name{Key: name}) {
 		if state, err := cluster.KeyGet(ctx, name, options...); err == nil && !locks.OfKey(state).Free() {
 			return fmt.Sprintf(
-				"the key %s is in use, and is another lock than this reference. See: lockctl why --key %s",
+				"the key %s is in use, and is a different lock from this reference. See: lockctl why --key %s",
 				render.Name(name), render.Pasteable(name))
 		}
 	}

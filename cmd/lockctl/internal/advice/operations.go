@@ -48,13 +48,13 @@ Then run the first of these lines on all members, then the second on all, then t
   ` + round("new.key old.key") + `
   ` + round("new.key") + `
 Clients trust an authority that comes from this key. Before the second line, update the file of each: sudo lockctl user refresh FILE.
-At last delete old.key and new.key everywhere. Without systemd, send each lockd a SIGHUP instead of the reload.`
+Finally, delete old.key and new.key everywhere. Without systemd, send each lockd a SIGHUP instead of the reload.`
 }
 
 // BeforeThaw lists what the operator must make sure of before a restored cluster grants locks.
 const BeforeThaw = `the holds with a session will end, and the others stay. This table may lack the last changes, so make sure of this:
   - No node of the lost cluster runs, or can start again.
-  - Clients of the lost cluster may still count on leases that this table does not know. Those are over after their TTL.
+  - Clients of the lost cluster may still rely on leases that this table does not know. Those expire after their TTL.
   - Holds without a session that were taken later are missing: stop their work. Those that were released later are back: break them.
   - Freezes that were set later are missing: set them again now, with "lockctl freeze".
   - Users and tokens that were removed later are back: see "lockctl user list".`

@@ -22,16 +22,17 @@ func PatternNote(command, name string, isKey, tree bool) string {
 		}
 		return treeNote(name, tree)
 	case "list", "lock list", "key list":
-		return wildcardNote(name, "For all names that begin alike, write "+prefixCommand(command, name))
+		return wildcardNote(name, "For all names with this prefix, write "+prefixCommand(command, name))
 	case "watch", "top", "history --breaks", "losses":
 		// One prefix stands for keys, too, which may begin with a slash. So it is sent as it is.
 		if prefix := locks.CleanPrefix(name); prefix != name && !strings.Contains(name, "*") {
 			return "only keys can match " + render.Pasteable(name) + ", because references are stored without extra " +
 				"slashes and dots. For references, write " + prefixCommand(command, prefix)
 		}
-		return wildcardNote(name, "For all names that begin alike, write "+prefixCommand(command, locks.CleanPrefix(name)))
+		return wildcardNote(name,
+			"For all names with this prefix, write "+prefixCommand(command, locks.CleanPrefix(name)))
 	case "why", "history", "break", "release", "lock get", "lock release", "lock downgrade", "key get", "key release":
-		return wildcardNote(name, "To see all names that begin alike, write "+prefixCommand("list", name))
+		return wildcardNote(name, "To see all names with this prefix, write "+prefixCommand("list", name))
 	}
 	return ""
 }
@@ -40,7 +41,7 @@ func wildcardNote(name, advice string) string {
 	if !strings.Contains(name, "*") {
 		return ""
 	}
-	return "warning: * is no wildcard, so " + render.Pasteable(name) + " is taken literally. " + advice
+	return "warning: * is not a wildcard, so " + render.Pasteable(name) + " is taken literally. " + advice
 }
 
 // prefixCommand returns the command line for all names that begin like pattern.

@@ -271,7 +271,7 @@ func (l *Line) askToLock(ctx context.Context) error {
 	typed, err := l.ask(ctx, fmt.Sprintf("Lock them? Without an answer, lockctl does so in %v. [y/N] ", questionTime))
 	switch {
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, io.EOF):
-		l.Out.Say("no answer: going on, as in a script")
+		l.Out.Say("no answer: continuing, as in a script")
 	case err != nil:
 		return err
 	case !strings.EqualFold(typed, "y") && !strings.EqualFold(typed, "yes"):

@@ -255,7 +255,7 @@ func (f *Fence) resetCommand() string {
 func (f *Fence) explain(err error) error {
 	switch {
 	case errors.Is(err, errDamaged):
-		return fmt.Errorf("%w, so the highest token is unknown. When no older job can come any more, run: %s", err,
+		return fmt.Errorf("%w, so the highest token is unknown. Once no older job can still arrive, run: %s", err,
 			f.resetCommand())
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("this account cannot use %s: %w. Accounts share a fence if their group can write to the "+

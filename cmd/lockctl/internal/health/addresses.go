@@ -104,7 +104,8 @@ func findAddressProblems(
 		case name != "" && err != nil && ctx.Err() == nil:
 			lines := strings.Split(err.Error(), "\n") // the last one is about the address
 			what := fmt.Sprintf("%s runs, but clients cannot use it: %s", name, strings.TrimSpace(lines[len(lines)-1]))
-			found = append(found, Problem{levelWarning, what, "look at its certificate and the way to its client port"})
+			found = append(found,
+				Problem{levelWarning, what, "look at its certificate and the route to its client port"})
 		}
 	}
 	if isOutdated {

@@ -16,7 +16,7 @@ func CatchingUp(s *api.Status) Problem {
 	return Problem{
 		level:  levelWarning,
 		what:   s.Node + " has not caught up since it started, so it serves no lock data and its report may be old",
-		remedy: "stop no other node, and read its log if that lasts",
+		remedy: "stop no other node, and read its log if that persists",
 	}
 }
 
@@ -161,7 +161,7 @@ func findProblems(s *api.Status, limits Thresholds) []Problem {
 	}
 	if len(differ) > 0 {
 		add(levelCritical, "see the nodes' logs, then name the wrong one with `lockctl member replace NAME`",
-			"the lock table of %s is not that of %s", s.Node, strings.Join(differ, ", "))
+			"the lock table of %s differs from that of %s", s.Node, strings.Join(differ, ", "))
 	}
 	found = slices.Concat(found, findMissingVotes(s, limits.Voters), findDifferences(s),
 		findWrongClocks(s, limits.Clock, time.Now()), findInvalidCertificates(s, time.Now()),
@@ -197,7 +197,7 @@ func findDelays(s *api.Status, m api.Member, limits Thresholds) (found []Problem
 		found = append(found, Problem{levelWarning, stalledText(m), "look at its storage: a restart does not help"})
 	} else if m.NotReady != "" {
 		what := fmt.Sprintf("%s cannot acknowledge the next log entry: %s", m.ID, m.NotReady)
-		found = append(found, Problem{levelWarning, what, "stop no other node, and read its log if that lasts"})
+		found = append(found, Problem{levelWarning, what, "stop no other node, and read its log if that persists"})
 	}
 	if l := limits.Fsync.level(wholeMS(m.FsyncMS)); l != levelOK {
 		if isMajority(s, func(m api.Member) bool {

@@ -64,7 +64,8 @@ func TestWeighFindsWhatIsWrongWithTheMembers(t *testing.T) {
 		{"at the threshold", func(m *api.Member) { m.Disk.FreeBytes = 200 }, levelOK, ""},
 		{"very full disk", func(m *api.Member) { m.Disk.FreeBytes = 99 }, levelCritical, "the disk of n2 is 91% full"},
 		{"no room at all", func(m *api.Member) { m.Disk.FreeBytes = 0 }, levelCritical, "100% full"},
-		{"other table", func(m *api.Member) { m.Table = "differs" }, levelCritical, "the lock table of n1 is not that of n2"},
+		{"other table", func(m *api.Member) { m.Table = "differs" }, levelCritical,
+			"the lock table of n1 differs from that of n2"},
 		{"version", func(m *api.Member) { m.Version = "0.2.0" }, levelWarning, "2 different versions"},
 	} {
 		s := wellStatus()

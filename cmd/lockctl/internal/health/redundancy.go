@@ -19,7 +19,7 @@ func findMissingVotes(s *api.Status, leastVoters int) (found []Problem) {
 	for _, m := range s.Members {
 		switch {
 		case m.State == api.MemberJoining:
-			warn("if that lasts, read its log", "%s is joining and has no vote yet", m.ID)
+			warn("if that persists, read its log", "%s is joining and has no vote yet", m.ID)
 		case m.State == api.MemberLeaving:
 			warn("stop no node until `lockctl member list` no longer has it", "%s is still leaving", m.ID)
 		case m.Replaceable:
@@ -31,7 +31,8 @@ func findMissingVotes(s *api.Status, leastVoters int) (found []Problem) {
 		}
 	}
 	if len(found) == 0 && voters%2 == 0 {
-		warn("if that lasts, read the leader's log", "the cluster has %d voters, so %s", voters, toleranceText(voters))
+		warn("if that persists, read the leader's log",
+			"the cluster has %d voters, so %s", voters, toleranceText(voters))
 	}
 	if voters < leastVoters {
 		warn("add members with `lockctl member invite NAME`", "%d of %d expected members vote", voters, leastVoters)

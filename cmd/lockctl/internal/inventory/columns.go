@@ -57,7 +57,7 @@ func ParseColumns(lists ...string) (columns Columns, err error) {
 		case !validKey().MatchString(c.label):
 			return nil, fmt.Errorf("a label begins with a letter and has only a-z0-9._-; write LABEL=%s", c.heading)
 		case slices.Contains(labels, c.label):
-			return nil, fmt.Errorf("%s is there twice", c.label)
+			return nil, fmt.Errorf("%s appears twice", c.label)
 		}
 		labels = append(labels, c.label)
 		columns = append(columns, c)

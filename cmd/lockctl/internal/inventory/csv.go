@@ -143,7 +143,8 @@ func (p *parser) skipRow(h header, r row) bool {
 // checkRow compares the shape of a row with that of the header.
 func (p *parser) checkRow(h header, r row) error {
 	if h.isReplacedBy(r) {
-		return fmt.Errorf("%v looks like other headings than line %d; put each table in a file of its own", r, h.line)
+		return fmt.Errorf("%v looks like headings that differ from line %d; put each table in a file of its own",
+			r, h.line)
 	}
 	for i := len(h.cells); i < len(r.cells); i++ {
 		if r.cell(i) != "" {

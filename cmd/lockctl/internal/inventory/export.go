@@ -28,7 +28,8 @@ func needsMark(value string) bool {
 	if interpreted().MatchString(value) {
 		return true
 	}
-	return strings.ContainsAny(value, "0123456789") && numeric().MatchString(value) && !shortInteger().MatchString(value)
+	return strings.ContainsAny(value, "0123456789") && numeric().MatchString(value) &&
+		!shortInteger().MatchString(value)
 }
 
 // valueOfCell drops the spaces around a cell, or a textMark that CSV would have written. Other apostrophes stay.

@@ -176,7 +176,7 @@ func labelsOf(fields []field) (api.Labels, error) {
 		case key == "":
 			return nil, fmt.Errorf("%q is in a column without a heading", f.value)
 		case labels[key] != "":
-			return nil, fmt.Errorf("the label %s is there twice", key)
+			return nil, fmt.Errorf("the label %s appears twice", key)
 		default:
 			labels[key] = f.value
 		}

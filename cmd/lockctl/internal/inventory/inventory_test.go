@@ -31,7 +31,7 @@ func TestAWrongFileIsRefusedWithItsLine(t *testing.T) {
 		"ref,os\nlab/a,x\nb,1\n":           "line 3: no job could select",
 		"ref,os\nlab/a,x\nlab/a,y\n":       "line 3: lab/a has other labels in line 2",
 		"title\nref,os\nlab/a,x,y\n":       `line 3: "y" is in a column without a heading`,
-		"ref,os,OS\nlab/a,x,y\n":           "line 2: the label os is there twice",
+		"ref,os,OS\nlab/a,x,y\n":           "line 2: the label os appears twice",
 		"ref,os\nlab/a,\"x\nlab/b,y\n":     "line 2",
 		"ref,os\nlab/a,caf\xe9\n":          "line 2 is not UTF-8",
 		"lab/a: {os: x}\nlab/a: {os: y}\n": "line 2",

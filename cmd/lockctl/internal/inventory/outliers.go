@@ -75,7 +75,7 @@ func (p *parser) warnOfSecrets(resources []resource) {
 	for _, x := range resources {
 		for _, key := range slices.Sorted(maps.Keys(x.labels)) {
 			if !seen[key] && secretKey().MatchString(key) {
-				p.warn(x.line, "all who may read %s see its label %s; leave secrets out with --columns", x.ref, key)
+				p.warn(x.line, "anyone who can read %s sees its label %s; leave secrets out with --columns", x.ref, key)
 			}
 			seen[key] = true
 		}

@@ -29,7 +29,7 @@ var errParentEnded = exit.With(exit.Signal+int(syscall.SIGHUP), errors.New("the 
 
 // errOverdue says why the supervisor has killed CMD although the lease still lasts.
 var errOverdue = errors.New("lockctl was paused or got no processor time for most of --ttl, " +
-	"so its supervisor process had to take the lock for lost. Choose a longer --ttl")
+	"so its supervisor process had to treat the lock as lost. Choose a longer --ttl")
 
 // execution is one "lockctl run".
 type execution struct {
@@ -180,7 +180,7 @@ func (x *execution) runLocked(ctx context.Context, process *supervise.Process) e
 	err := process.Start(ctx, x.processConfig())
 	if errors.Is(err, supervise.ErrNoTimeLeft) {
 		x.status.lost(client.ErrLeaseExpired)
-		x.Out.Say("%s was not started, because the lock was lost before: %v", x.Command[0], client.ErrLeaseExpired)
+		x.Out.Say("%s was not started, because the lock was already lost: %v", x.Command[0], client.ErrLeaseExpired)
 		return exit.Silent(exit.Lost)
 	}
 	if err != nil {
@@ -225,7 +225,7 @@ func (x *execution) runLocked(ctx context.Context, process *supervise.Process) e
 		return errParentEnded
 	case maxHoldOver:
 		x.status.State = stateMaxHold
-		x.Out.Say("%s was ended because --max-hold %v was over", x.Command[0], x.MaxHold)
+		x.Out.Say("%s was stopped because --max-hold %v expired", x.Command[0], x.MaxHold)
 		if !x.release(ctx, x.failure(exit.MaxHold, "was ended by --max-hold")) {
 			return exit.Silent(exit.Lost)
 		}

@@ -74,7 +74,7 @@ func (x *execution) release(ctx context.Context, f *failure) bool {
 	switch {
 	case errors.Is(err, client.ErrLost):
 		x.status.lost(err)
-		x.Out.Say("%s has ended, but the lock had been lost before: %v", x.Command[0], err)
+		x.Out.Say("%s has ended, but the lock had already been lost: %v", x.Command[0], err)
 		return false
 	case err != nil:
 		x.mustExpire = x.KeepOnFailure > 0 && f != nil && f.counts

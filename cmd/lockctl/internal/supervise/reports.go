@@ -31,7 +31,7 @@ func (p *Process) handle(r report) {
 			p.restoreTerminal()
 		}
 	case reportRefused:
-		say("these do not get the signal, because they belong to another user: %s. End them as that user", r.Processes)
+		say("these do not get the signal, because they belong to another user: %s. Stop them as that user", r.Processes)
 	case reportWaiting:
 		if code != 0 || p.config.Verbose {
 			say("%s exited with %d. lockctl keeps %s until these have exited: %s", program, code, p.config.Holds, r.Processes)
@@ -79,7 +79,7 @@ func (p *Process) noteSurvivors(names string) {
 		return
 	}
 	if !p.aborted.Load() {
-		p.config.Say("these cannot be ended, so lockctl keeps %s until they have ended: %s", p.config.Holds, names)
+		p.config.Say("these cannot be killed, so lockctl keeps %s until they have exited: %s", p.config.Holds, names)
 	}
 	p.survivors = names
 	close(p.stuck)

@@ -148,7 +148,7 @@ func (s *supervisor) commandChanged(c childStatus) {
 		s.report(reportExited, "")
 		s.handle(commandExited)
 	case c.stopSignal() != syscall.SIGSTOP && s.Deadline != 0:
-		say("\nlockctl: a stopped job does not renew its lock: continue within %v, or %s is ended\n",
+		say("\nlockctl: a stopped job does not renew its lock: continue within %v, or %s is killed\n",
 			max(0, timeUntil(s.Deadline)).Truncate(time.Second), s.Args[0])
 	}
 }

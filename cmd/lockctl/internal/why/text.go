@@ -127,7 +127,7 @@ func (e *Explanation) facts(h api.Hold) [][2]string {
 		left = "closed " + render.Closed(h)
 	case !h.EndsAt.IsZero():
 		rest := max(time.Until(h.EndsAt), 0).Milliseconds()
-		left = render.Span(rest) + ": it ends by itself at " + render.Time(h.EndsAt)
+		left = render.Span(rest) + ": it expires at " + render.Time(h.EndsAt)
 	case h.Session == "":
 		left = "no end: it has no session and stays until it is released or broken"
 	}

@@ -170,7 +170,7 @@ func parseMemberList(flag string, list []string) ([]bootstrap.Member, error) {
 			return nil, refuse(flag, "--%s: %q: NAME=HOST:PORT is needed, and %s%s",
 				flag, item, memberid.BrokenRule(name), nameAdvice(name))
 		case names[name]:
-			return nil, refuse(flag, "--%s: the name %s is there twice", flag, name)
+			return nil, refuse(flag, "--%s: the name %s appears twice", flag, name)
 		case addresses[address]:
 			return nil, refuse(flag, "--%s: two nodes have the address %s", flag, address)
 		}

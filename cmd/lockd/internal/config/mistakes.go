@@ -86,7 +86,7 @@ func isMapping(text string) bool {
 func (f *configFile) mistakeIn(line string) string {
 	line, lookalike := textfile.Retype(comment.ReplaceAllString(line, "$1"))
 	if strings.HasPrefix(line, "```") {
-		return "this is a code fence of Markdown: delete the line"
+		return "this is a Markdown code fence: delete the line"
 	}
 	var causes []string
 	note := func(isWrong bool, cause string) {

@@ -70,14 +70,14 @@ func (m *maintenance) tell(err error) {
 		m.told.Set(err)
 	}
 	if err != nil {
-		m.logger.Warn("the service manager does not listen", "error", err)
+		m.logger.Warn("the service manager is not listening", "error", err)
 	}
 }
 
 func (m *maintenance) reloadOnHangup(ctx context.Context) {
 	for chans.Await(ctx, m.Hangups) {
 		m.tell(m.Manager.Reloading())
-		m.logger.Info("SIGHUP: reading certificates and keys anew")
+		m.logger.Info("SIGHUP: reading certificates and keys again")
 		for _, reload := range m.reload {
 			if err := reload(); err != nil {
 				m.logger.Error("a file is broken; its old content stays in use", "error", err)
@@ -97,7 +97,7 @@ func (m *maintenance) feedWatchdog(ctx context.Context, interval time.Duration) 
 		case ctx.Err() != nil:
 			return
 		case err != nil:
-			m.logger.Error("the node hangs, and the service manager will end it", "error", err)
+			m.logger.Error("the node is hung, and the service manager will kill it", "error", err)
 		default:
 			m.tell(m.Manager.Send(sdnotify.Watchdog))
 		}

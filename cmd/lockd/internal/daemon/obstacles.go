@@ -117,7 +117,7 @@ func (d *daemon) tryPeerPort(ctx context.Context, id string) []cluster.Obstacle 
 		return nil
 	}
 	return networkObstacle("restart no node; look at its firewall, its address and its name",
-		"no new connection gets to %s at %s: %v", memberid.Name(id), d.member.Book.Address(id), err)
+		"no new connection reaches %s at %s: %v", memberid.Name(id), d.member.Book.Address(id), err)
 }
 
 func (d *daemon) tryClientPort(ctx context.Context, id string) []cluster.Obstacle {
@@ -131,7 +131,7 @@ func (d *daemon) tryClientPort(ctx context.Context, id string) []cluster.Obstacl
 		return nil
 	}
 	return networkObstacle("look at its firewall, its address and its name",
-		"the client port of %s at %s takes no new connections any more: %v", memberid.Name(id), known, err)
+		"the client port of %s at %s no longer accepts new connections: %v", memberid.Name(id), known, err)
 }
 
 func (d *daemon) learnClientPorts(ctx context.Context) {

@@ -177,6 +177,6 @@ func (c census) advice() string {
 			"lost its data or has created a second cluster, bring it back with 'lockctl member replace NAME' here",
 			strings.Join(c.running, " and "))
 	}
-	return "See with 'lockctl status' and 'lockctl list' whether its cluster is in use. " +
+	return "Check with 'lockctl status' and 'lockctl list' whether its cluster is in use. " +
 		"Only to give up that cluster's locks and users, stop the node and run 'lockd set-aside'"
 }

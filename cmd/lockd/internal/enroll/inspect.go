@@ -73,8 +73,8 @@ func (d *Dir) checkNoLinks() error {
 		case entry.IsDir() && setaside.IsFolder(name):
 			return fs.SkipDir
 		case entry.Type()&fs.ModeSymlink != 0:
-			return fmt.Errorf("%s is a symbolic link, and lockd follows none in its directory: "+
-				"put what it leads to in its place", filepath.Join(dir, name))
+			return fmt.Errorf("%s is a symbolic link, which lockd does not follow in its directory: "+
+				"replace it with its target", filepath.Join(dir, name))
 		}
 		return nil
 	})

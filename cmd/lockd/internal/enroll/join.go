@@ -26,7 +26,7 @@ import (
 
 // ErrJoining says that the installed service already tries to join with the same line. The caller may
 // stop the service and call Join again.
-var ErrJoining = errors.New("the service still tries to join")
+var ErrJoining = errors.New("the service is still trying to join")
 
 var errInterrupted = errors.New("interrupted, and nothing was written")
 
@@ -240,12 +240,12 @@ func (d *Dir) redeem(
 // explainSilence says why the newcomer name has had no response from the member at address.
 func explainSilence(name, address string, err error) error {
 	if errors.Is(err, peer.ErrNotServing) {
-		return fmt.Errorf("%w: has its cluster a leader? See 'lockctl status' there", err)
+		return fmt.Errorf("%w: does its cluster have a leader? See 'lockctl status' there", err)
 	}
 	if errors.Is(err, peer.ErrStalled) {
 		return fmt.Errorf("%w. %s Nothing was written", err, mtuRemedy)
 	}
-	return fmt.Errorf("%s cannot reach the member at %s: %s. Does lockd run there, and does the firewall let TCP "+
+	return fmt.Errorf("%s cannot reach the member at %s: %s. Is lockd running there, and does the firewall let TCP "+
 		"through? If that member has another address on a common network, put it into the join line, or set "+
 		"peer-advertise there. Nothing was written", name, address, explainDial(address, err))
 }

@@ -52,7 +52,7 @@ func (m *Member) NextAddress(ctx context.Context) (string, error) {
 		return "", errors.New("lockd has not chosen it, so it stays: unless a router forwards it, set peer-advertise")
 	}
 	_, port, _ := net.SplitHostPort(m.Book.Address(m.Identity.ID))
-	ip, failed := host.DefaultSource(), errors.New("the machine has no other lasting address")
+	ip, failed := host.DefaultSource(), errors.New("the machine has no other permanent address")
 	// A route alone could lead to another network, for example while a tunnel is down.
 	for _, id := range m.Others() {
 		failed = errors.New("no other member answers: if all have moved, set peer-advertise and peer")

@@ -185,7 +185,7 @@ func (r *reachCheck) checkOther(ctx context.Context, member addressbook.Entry) f
 	case name == memberid.Name(r.self.ID):
 		return finding{}
 	case errors.Is(asked, peer.ErrOnlyOldConnections):
-		return finding{problems: []string{fmt.Sprintf("%s runs, but takes no new connections at %s: %v. "+
+		return finding{problems: []string{fmt.Sprintf("%s is running, but accepts no new connections at %s: %v. "+
 			"Open that port in its firewall, and restart no member until then.", name, member.Address, err)}}
 	default:
 		return finding{note: fmt.Sprintf("Warning: %s does not answer at %s, so it was not checked: %v\n",

@@ -68,7 +68,8 @@ func (d *Dir) Recover(ctx context.Context, tokens TokenOptions, consent Consent)
 		}
 	}
 	if !consent.Apply {
-		fmt.Fprintf(d.stdout, "No other member answers. Nothing was changed. To continue, add %s.\n", consentFlags(tail))
+		fmt.Fprintf(d.stdout, "No other member answers. Nothing was changed. To continue, add %s.\n",
+			consentFlags(tail))
 		return ErrOnlyPlan
 	}
 	if dropsTail && consent.DropFrom != tail.Index {
@@ -170,7 +171,7 @@ func (d *Dir) checkOnlySurvivor(ctx context.Context, identity *datadir.Identity,
 	}
 	return d.checkAlone(replies, func(r reply) string {
 		if clusterid.Supersedes(r.ClusterID, identity.Cluster) {
-			return "it was restored, and has gone on without this node. If that was a mistake, stop it. " +
+			return "it was restored, and has continued without this node. If that was a mistake, stop it. " +
 				m.count(replies).advice()
 		}
 		if clusterid.Supersedes(identity.Cluster, r.ClusterID) {

@@ -16,7 +16,7 @@ import (
 )
 
 // ErrRunning says that this machine is a member already, and that its node runs. It is no failure.
-var ErrRunning = errors.New("the node runs already")
+var ErrRunning = errors.New("the node is already running")
 
 // repeatInit is Init for a directory that belongs to a member. It prints new join lines while the
 // cluster lacks members, because the first ones may have expired.
@@ -28,7 +28,7 @@ func (d *Dir) repeatInit(ctx context.Context, identity *datadir.Identity) error 
 	address, _ := netip.ParseAddrPort(m.Book.Address(identity.ID))
 	if identity.Founder && !identity.Closed && len(m.Others()) == 0 && address.Addr().IsLoopback() {
 		return fmt.Errorf("%s has the data of a local cluster that 'lockd init' did not create, and that may need "+
-			"no tokens: start it with lockd alone, give another --data-dir, or run 'lockd set-aside' to begin anew",
+			"no tokens: start it with lockd alone, give another --data-dir, or run 'lockd set-aside' to start over",
 			d.config.DataDir)
 	}
 	if err := d.confirmMember(ctx, m, ""); err != nil {
@@ -56,7 +56,7 @@ func (d *Dir) repeatJoin(
 	isOwnLine := line.ID == identity.ID // the key may have been rotated since
 	if !isOwnLine && !m.Keys.Current().HaveMade(line) {
 		return d.otherClusterError(identity, d.takeCensus(ctx, identity),
-			"the join line is of another cluster, or older than the cluster key")
+			"the join line is for another cluster, or older than the cluster key")
 	}
 	if isOwnLine {
 		contact = "" // the address may belong to another cluster by now
@@ -145,10 +145,10 @@ func (d *Dir) askOthers(ctx context.Context, m *Member, contact string) (answers
 			return 0, fmt.Errorf("this machine is no longer a member: %w", r.err)
 		case r.ClusterID == "" || r.ClusterID == self.Cluster || r.ID == self.ID:
 		case clusterid.Supersedes(r.ClusterID, self.Cluster):
-			cause := fmt.Sprintf("%s has gone on without this node, as cluster %s", memberid.Name(r.ID), r.ClusterID)
+			cause := fmt.Sprintf("%s has continued without this node, as cluster %s", memberid.Name(r.ID), r.ClusterID)
 			return 0, d.otherClusterError(self, others, cause)
 		case r.address == contact:
-			return 0, d.otherClusterError(self, others, "the join line is of cluster "+r.ClusterID)
+			return 0, d.otherClusterError(self, others, "the join line is for cluster "+r.ClusterID)
 		}
 	}
 	return len(others.running), err

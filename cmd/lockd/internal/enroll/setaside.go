@@ -73,7 +73,7 @@ func (d *Dir) SetAside(ctx context.Context) error {
 	undo := fmt.Sprintf(`undo this and start the node: sudo sh -c 'mv "%s"/* "%s"'`, folder, dir)
 	switch {
 	case others.needsMember():
-		fmt.Fprintf(d.stdout, "WARNING: without these data, the members that run (%s) are no majority. Unless you "+
+		fmt.Fprintf(d.stdout, "WARNING: without these data, the running members (%s) are not a majority. Unless you "+
 			"give that cluster up, %s\n", strings.Join(others.running, ", "), undo)
 	case isResumed && len(others.running) == 0:
 		fmt.Fprintf(d.stdout, "WARNING: after the interruption, lockd cannot tell whether the other members need "+

@@ -139,10 +139,10 @@ func checkHost(name string) error {
 	ip, err := netip.ParseAddr(name)
 	switch ip = ip.Unmap(); {
 	case ip.IsUnspecified() || err != nil && strings.Trim(name, "0.") == "":
-		return errors.New("that stands for all addresses of a machine, and others cannot connect to it: " +
+		return errors.New("that means all addresses of a machine, and others cannot connect to it: " +
 			"give the address at which they reach this one")
 	case ip.IsMulticast() || ip == netip.AddrFrom4([4]byte{255, 255, 255, 255}):
-		return errors.New("that is the address of a group: give the one at which others reach this machine")
+		return errors.New("that is a multicast or broadcast address: give the one at which others reach this machine")
 	case ip.Is6() && ip.IsLinkLocalUnicast():
 		return errors.New("a link-local IPv6 address is written differently on each machine: give another one")
 	}

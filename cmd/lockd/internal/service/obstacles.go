@@ -69,7 +69,7 @@ func findObstacles(ctx context.Context, s *api.Status, withConfig bool) (found [
 		// rpm runs a package's scripts without a network, which says nothing about the node's.
 		_, err := host.Reach(ctx, m.PeerAddr)
 		if err != nil && !errors.Is(err, syscall.ENETUNREACH) && !errors.As(err, new(*net.DNSError)) {
-			found = append(found, fmt.Errorf("no new connection gets to %s at %s: %w; look at its firewall",
+			found = append(found, fmt.Errorf("no new connection reaches %s at %s: %w; look at its firewall",
 				m.ID, m.PeerAddr, err))
 		}
 	}

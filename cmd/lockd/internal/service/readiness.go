@@ -64,7 +64,7 @@ func (n *Newcomer) Await(ctx context.Context, stdout io.Writer) error {
 		case waited > n.Patience && !n.HasLog():
 			return fmt.Errorf("%w within %v: %s", ErrNotAdded, n.Patience.Round(time.Second), reason)
 		case waited > n.Patience+catchUpPatience:
-			return fmt.Errorf("the node is a member and runs on, but does not serve yet: %s", reason)
+			return fmt.Errorf("the node is a member and keeps running, but is not serving yet: %s", reason)
 		case quiet >= progressAtLeast || quiet >= progressAtMost && reason != printed:
 			fmt.Fprintln(stdout, "Waiting:", reason)
 			printed, printedAt = reason, time.Now()

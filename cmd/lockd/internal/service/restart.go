@@ -43,7 +43,7 @@ const (
 )
 
 // ErrNotRestarted says that the node's turn did not come in time.
-var ErrNotRestarted = errors.New("not restarted, and the old process runs on")
+var ErrNotRestarted = errors.New("not restarted, and the old process is still running")
 
 // Restart restarts the node that listens on the first live one of sockets, once the others can go on
 // without it. It returns nil when the node serves again, and reports on Stdout for what it waits. systemd
@@ -103,7 +103,7 @@ func (s *Service) Restart(
 	if err := retry(ctx, s.Stdout, patience, isBack); err != nil {
 		return fmt.Errorf("the node is not back: read its log: %w", err)
 	}
-	_, err = fmt.Fprintln(s.Stdout, "The node has restarted and serves.")
+	_, err = fmt.Fprintln(s.Stdout, "The node has restarted and is serving.")
 	return err
 }
 
@@ -157,7 +157,7 @@ func takeTurn(
 		Key: restartKey, RunID: run, Limit: 1, TTL: api.Duration(ttl), Reason: "lockd restart",
 	})
 	if errors.Is(err, client.ErrOccupied) {
-		return fmt.Errorf("another node restarts (lockctl why --key %s)", restartKey)
+		return fmt.Errorf("another node is restarting (lockctl why --key %s)", restartKey)
 	} else if err != nil {
 		return err
 	}
@@ -221,7 +221,7 @@ func checkBack(ctx context.Context, node *client.Client, before time.Time) error
 	}
 	isSelfAndWell := func(m api.Member) bool { return m.ID == s.Node && isWell(s, &m) }
 	if now.Since.Equal(before) || !slices.ContainsFunc(s.Members, isSelfAndWell) {
-		return errors.New("the node restarts and catches up")
+		return errors.New("the node is restarting and catching up")
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ func TestANodeRestartsOnlyIfTheOthersCanAcknowledgeTheNextEntry(t *testing.T) {
 		refusal string
 	}{
 		{"a slow disk", func(m *api.Member) { m.FsyncMS = 2000 }, ""},
-		{"no log yet", func(m *api.Member) { m.NotReady = "it does not get the leader's log yet" }, "behind: n3"},
+		{"no log yet", func(m *api.Member) { m.NotReady = "it is not receiving the leader's log yet" }, "behind: n3"},
 		{"a stall", func(m *api.Member) { m.NotReady, m.StalledMS = "its disk", 4000 }, "n3 (its disk has stalled)"},
 		{"0.1.0 without contact", func(m *api.Member) { m.LastContactMS = new(int64(1000)) }, "behind: n3"},
 		{"0.1.0 far behind", func(m *api.Member) { m.AppliedLag = 1001 }, "behind: n3"},

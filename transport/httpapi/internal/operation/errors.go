@@ -59,16 +59,16 @@ func needsUpgrade(err error, cmd *gate.Command) *api.Problem {
 // for an acquire, because a run can acquire again what it holds (rule 3).
 func unknownOutcome(cmd *gate.Command) *api.Problem {
 	p := api.NewProblem(api.CodeOutcomeUnknown,
-		"the change may have been made or may yet be; look before you repeat it")
+		"the change may have been applied, or may still be; check before you retry")
 	_, isAcquire := cmd.Op.(*gate.Acquire)
 	switch {
 	case cmd.Seq != 0:
 		p.Retryable = true
-		p.Detail = "the change may have been made or may yet be; send the same body with the same seq again, " +
+		p.Detail = "the change may have been applied, or may still be; send the same body with the same seq again, " +
 			"to any node"
 	case isAcquire:
 		p.Retryable = true
-		p.Detail = "the lock may have been granted or may yet be; acquire it again at once with the same run_id, " +
+		p.Detail = "the lock may have been granted, or may still be; acquire it again at once with the same run_id, " +
 			"or release it"
 	}
 	return p

@@ -282,7 +282,7 @@ func (e *Executor) occupied(op *Operation, r *gate.Result) *api.Problem {
 		p.Detail = "an operator has taken the request out of the queue: " + r.Reason
 	case r.Withdrawn:
 		p.Detail = "the request has left the queue: its names were released, " +
-			"or it was granted and lost before this node could tell; acquire again if that was not meant"
+			"or it was granted and lost before this node could tell; acquire again if that was not intended"
 	case freeze != nil:
 		p.Detail = fmt.Sprintf("%s is frozen: %s; try again later, or for a hotfix name it in through or also_through",
 			freeze.Name.Text, freeze.Reason)
@@ -322,14 +322,14 @@ func notHeldFor(op *Operation, r *gate.Result) *api.Problem {
 	b, isBreak := op.Command.Op.(*gate.Break)
 	switch {
 	case isExtend:
-		p.Detail = "the run does not hold this any more, so there is no end to move; nothing was changed, " +
+		p.Detail = "the run does not hold this any more, so there is nothing to extend; nothing was changed, " +
 			"and others may have had the lock meanwhile"
 	case isAboutRequest(op.Command.Op):
 		p.Detail = "no request with this number waits for the name; it was granted or has left, " +
-			"and nothing was changed, so look who holds the name now"
+			"and nothing was changed, so check who holds the name now"
 	case isBreak && b.Lift:
 		p.Detail = "no persistent hold has this token, and the hold of a running job can only be broken; " +
-			"nothing was changed, so look who holds the name now"
+			"nothing was changed, so check who holds the name now"
 	}
 	return p
 }
@@ -339,7 +339,7 @@ func notHeld(kind gate.Kind, r *gate.Result) *api.Problem {
 		"so check who holds it before you continue")
 	if r.Run == "" { // a break
 		p.Detail = "no hold has this token any more, or only its lock delay is left, which ends by itself; " +
-			"nothing was changed, so look who holds it now before you break that"
+			"nothing was changed, so check who holds it now before you break that"
 	}
 	p.Result, p.AttemptingRunID = api.NotHeld, r.Run
 	if kind == gate.Key {
@@ -369,7 +369,7 @@ func forbiddenCommand(op *Operation, r *gate.Result) *api.Problem {
 		return problem.ForeignSession(user)
 	case r.Withdrawn:
 		return problem.ForbiddenTo(user, "the request has left the queue, "+
-			"because the token that it was sent with has ended; acquire again with a new seq")
+			"because the token that it was sent with was revoked; acquire again with a new seq")
 	}
 	return problem.ForbiddenTo(user, fmt.Sprintf(
 		"the user %s may lock nothing, and so may open no session; "+

@@ -18,12 +18,13 @@ func superseded(op *gate.Acquire, r *gate.Result) *api.Problem {
 			"acquire without a build number; if the counter has restarted, use `lockctl lock reset-build-number REF`",
 			op.BuildNumber, r.BuildNumber, p.Ref)
 	case r.SupersededBy == r.Run:
-		p.Detail = fmt.Sprintf("run %q has asked again with other options, and that request has replaced this one", r.Run)
+		p.Detail = fmt.Sprintf("run %q has asked again with other options, and that request has replaced this one",
+			r.Run)
 	case op.BuildNumber != 0 && op.BuildNumber < r.BuildNumber:
 		p.Detail = fmt.Sprintf("build %d is older than build %d of run %q; leave the work to it",
 			op.BuildNumber, r.BuildNumber, r.SupersededBy)
 	default:
-		p.Detail = fmt.Sprintf("run %q has asked for the same later; leave the work to it", r.SupersededBy)
+		p.Detail = fmt.Sprintf("run %q asked for the same lock later; leave the work to it", r.SupersededBy)
 	}
 	return p
 }

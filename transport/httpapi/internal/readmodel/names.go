@@ -16,7 +16,8 @@ func (t *tableReader) key(name gate.Name, after gate.Cursor, most int) api.KeySt
 
 func (t *tableReader) lock(name gate.Name, after gate.Cursor, most int) api.LockState {
 	l, page := t.holdersAndWaiters(name, after, most)
-	state := api.LockState{Ref: name.Text, HoldersAndWaiters: page, Limit: l.Limit, BuildNumber: t.view.BuildNumber(name)}
+	state := api.LockState{Ref: name.Text, HoldersAndWaiters: page, Limit: l.Limit,
+		BuildNumber: t.view.BuildNumber(name)}
 	for i := range l.CoveredBy {
 		state.CoveredBy = append(state.CoveredBy, t.namedHold(&l.CoveredBy[i]))
 	}

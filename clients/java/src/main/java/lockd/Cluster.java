@@ -150,7 +150,7 @@ final class Cluster {
             if (!call.deadline.allowsRetry() || untrusted >= count) {
                 throw new UnavailableException(failures.entrySet().stream()
                         .map(failure -> failure.getKey() + ": " + failure.getValue().getMessage())
-                        .collect(Collectors.joining("; ", "no node serves; ", "")), failures.get(node));
+                        .collect(Collectors.joining("; ", "no node is available; ", "")), failures.get(node));
             }
             if (attempts >= count) {
                 long pauseMs = Math.min(20L * attempts, Math.min(call.attemptMs / 2, 1000));

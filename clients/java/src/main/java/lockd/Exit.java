@@ -41,7 +41,7 @@ final class Exit {
                 .filter(thread -> Arrays.stream(thread.getValue()).anyMatch(Exit::isExit))
                 .map(thread -> thread.getKey()).toList();
         Hold.abortAll(holds.stream().filter(hold -> hold.isEnding() || hasStopped(hold, exiting)).toList(),
-                "the JVM exits");
+                "the JVM is exiting");
     }
 
     private static boolean isExit(StackTraceElement frame) {

@@ -74,7 +74,7 @@ final class HttpPool {
     WebSocket openWebSocket(Node node, Supplier<CompletableFuture<WebSocket>> start)
             throws IOException, InterruptedException {
         if (overdue.contains(node)) {
-            throw new IOException("the last handshake is not over");
+            throw new IOException("the last handshake has not finished");
         }
         CompletableFuture<WebSocket> handshake = start.get();
         WebSocket socket = null;

@@ -13,7 +13,7 @@ final class Refusals {
         return problem.text("code") + ": " + switch (problem.text("code")) {
             case "occupied" -> describeOccupied(problem, wantsTree, states);
             case "deadlock" -> "waiting would close a cycle of runs: " + String.join(" -> ", problem.texts("cycle"));
-            case "already_waiting" -> "the run already waits for another lock; wait for that, or use another runId";
+            case "already_waiting" -> "the run is already waiting for another lock; wait for it, or use another runId";
             case "limit_mismatch" -> problem.number("limit") > 0
                     ? "the run holds the name with limit " + problem.number("limit") + "; release it to lower that"
                     : "the run shares the reference without a limit, and cannot add one; release it first";

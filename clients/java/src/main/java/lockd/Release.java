@@ -40,7 +40,7 @@ final class Release {
             // The session is gone.
         } catch (InterruptedException | RuntimeException e) {
             boolean isClosed = hold.cluster().threads().isStopped();
-            String why = isClosed ? "no node served before the client was closed" : e.getMessage();
+            String why = isClosed ? "no node was available before the client was closed" : e.getMessage();
             Log.warn("run " + hold.runId() + " has not released its lock, which will expire: " + why);
         }
     }

@@ -102,7 +102,7 @@ final class Session {
         }
         long stalledMs = Clock.stalled() - known.stalledMs;
         String why = stalledMs < ttlMs / 4 ? "no keepalive was answered in time" : String.format(Locale.ROOT,
-                "this process was too late to renew it: it stood still for %.1f s of a TTL of %.1f s",
+                "this process was too late to renew it: it was paused for %.1f s of a TTL of %.1f s",
                 stalledMs / 1000.0, ttlMs / 1000.0);
         return new Lease(known.renewedAt, known.stalledMs, why);
     }

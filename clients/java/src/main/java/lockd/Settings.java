@@ -94,7 +94,7 @@ record Settings(List<String> addresses, String credentials, String token, String
                 () -> new LockdException(
                         "the address " + address + " is not a URL such as https://10.0.0.1:7410" + flaw(address)));
         if (hasToken && url.getScheme().equals("http") && !isLoopback(url.getHost())) {
-            throw new LockdException("everybody on the way to " + address + " could read the token: use https://");
+            throw new LockdException("anyone on the path to " + address + " could read the token: use https://");
         }
         return address.replaceAll("/+$", "");
     }
@@ -128,7 +128,7 @@ record Settings(List<String> addresses, String credentials, String token, String
         } catch (IOException e) {
             // The error below says what to do.
         }
-        throw badCredentials("cut off or something else");
+        throw badCredentials("cut off or invalid");
     }
 
     private static LockdException badCredentials(String why) {
