@@ -33,7 +33,7 @@ func (l *log) entry(commands ...*gate.Command) []gate.Outcome {
 	var batch fsm.Batch
 	for _, cmd := range commands {
 		switch cmd.Op.(type) {
-		case *gate.Expire, *gate.StartTerm:
+		case *gate.Expire, *gate.StartTerm, *gate.StepClock:
 		default:
 			if err := cmd.Validate(); err != nil {
 				l.t.Fatal(err)

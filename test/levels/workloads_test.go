@@ -41,6 +41,7 @@ var workloads = []workload{
 	{"deep-freeze", 4, deepFreeze},
 	{"long-history", 4, longHistory},
 	{"outdated-builds", 5, outdatedBuilds},
+	{"clock-steps", 5, clockSteps},
 }
 
 func workloadsOf(level uint32) []workload {
@@ -153,4 +154,32 @@ func outdatedBuilds(l *log) {
 	l.do(&gate.ReleaseRun{Run: "keeper"})
 	l.do(&gate.ReleaseRun{Run: fmt.Sprint("build", builds)})
 	l.do(&gate.ResetBuildNumber{Name: shop[0].Name})
+}
+
+// clockSteps moves windows, kept failures, retries and freezes, on both sides of the step's inherited token.
+func clockSteps(l *log) {
+	const minute = gate.Wall(60_000)
+	var inherited uint64
+	for i, by := range []gate.Wall{-minute, -minute - 1, 5000, minute, minute + 1, -60 * minute} {
+		for j, w := range below(fmt.Sprint("jobs", i), 4) {
+			run, wants := w.Name.Text, []gate.Want{w}
+			op := &gate.Acquire{Run: run, Wants: wants, TTL: time.Minute, Nonce: 1}
+			if j == 0 {
+				op.MinHold = time.Hour
+			} else {
+				op.KeepOnFailure = time.Hour
+			}
+			l.do(op)
+			if j >= 2 {
+				l.do(&gate.Release{Run: run, Gives: []gate.Give{{Name: w.Name}}, Failure: "exit 1"})
+			}
+			if j == 3 {
+				l.do(&gate.Acquire{Run: run, Wants: wants, TTL: time.Minute, Nonce: 2})
+			}
+		}
+		l.do(&gate.SetFreeze{Name: ref("timed%d", i), ID: "f", Reason: "stop", For: time.Hour})
+		l.freeze(ref("endless%d", i))
+		l.do(&gate.StepClock{By: by, Inherited: inherited})
+		inherited += 3
+	}
 }
