@@ -3,6 +3,7 @@
 GO          ?= go
 TESTFLAGS   ?= -timeout 20m
 LENGTH      ?= long
+PACKAGES    = ./...
 FUZZTIME    ?= 30s
 SOAK        ?= 1h
 ATTACK      ?= all
@@ -83,7 +84,7 @@ clean: ## stop the local cluster and remove everything that was built
 
 test: LENGTH = short
 test: ## run the tests that need only Go (LENGTH=long: slow ones, too)
-	$(TEST) $(call by_length,,-short) $$($(GO) list ./... | grep -v -x -F $(patsubst %,-e $(shell $(GO) list -m)/test/%,$(SUITES)))
+	$(TEST) $(call by_length,,-short) $$($(GO) list $(PACKAGES) | grep -v -x -F $(patsubst %,-e $(shell $(GO) list -m)/test/%,$(SUITES)))
 	$(call by_length,,$(TEST) -run TestScripts/^cluster_ ./test/lockctl)
 
 lint: ## run the linters of all languages, and govulncheck
@@ -98,6 +99,9 @@ compat: compat-deps ## check that no promised name, flag, route or metric has go
 	$(TEST) ./test/compat $(COMPATFLAGS)
 
 ##+ Suites that CI runs, too. As root on Debian, each installs its tools.
+
+test-long: ## run "make test LENGTH=long" only for the packages that have a short form
+	@$(MAKE) -s test LENGTH=long PACKAGES='$(addprefix ./,$(sort $(dir $(shell git grep -lF testing.Short -- '*.go'))))'
 
 e2e: LENGTH = short
 e2e: e2e-deps ## test real nodes, lockctl and the Go client, and run the examples of the manual
