@@ -20,6 +20,9 @@ var daysFromToday = map[string]int{"yesterday": -1, "today": 0, "tomorrow": 1}
 // recurringDays are the layouts of a day that recurs within a year.
 var recurringDays = []string{"Mon", "Monday", "Jan 2", "Jan 02"}
 
+// mostDaysAhead keeps a date of the past month from meaning next year.
+const mostDaysAhead = 335
+
 func parseCalendar(text string, now time.Time, toward direction) (period, bool) {
 	day, clock, zoneName := splitCalendar(text, now)
 	zone := parseZone(zoneName, now)
@@ -44,6 +47,9 @@ func parseCalendar(text string, now time.Time, toward direction) (period, bool) 
 	for days := range 367 {
 		date := today.AddDate(0, 0, days*int(toward))
 		if isRecurrence(date, day) && on(date).reaches(toward, now) {
+			if toward == future && days > mostDaysAhead {
+				date = date.AddDate(-1, 0, 0)
+			}
 			return on(date), true
 		}
 	}
