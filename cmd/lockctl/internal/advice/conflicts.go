@@ -31,7 +31,7 @@ func (e *explainedError) Unwrap() error { return e.err }
 // in the way without their references. tree says that the request was for whole trees.
 func LocateConflicts(ctx context.Context, cluster *client.Client, err error, tree bool) error {
 	refused, ok := errors.AsType[*client.Error](err)
-	if !ok || refused.Problem.Code != api.CodeOccupied || refused.Problem.Removed ||
+	if !ok || refused.Problem.Code != api.CodeOccupied || refused.Problem.Withdrawn ||
 		len(refused.Problem.Conflicts) == 0 {
 		return err
 	}

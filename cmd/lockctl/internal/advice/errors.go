@@ -125,7 +125,7 @@ func RefusalText(err error) string {
 	if len(p.Cycle) > 0 {
 		reasons = append(reasons, "waiting would close a cycle: "+strings.Join(p.Cycle, " -> "))
 	}
-	if len(reasons) == 0 || p.Removed {
+	if len(reasons) == 0 || p.Removed || p.Withdrawn {
 		reasons = []string{p.Detail}
 	}
 	return string(p.Code) + ": " + strings.Join(reasons, "; ")

@@ -54,8 +54,8 @@ func (x *execution) acquire(ctx context.Context) (*client.Guard, error) {
 // notGranted returns the error for a refusal that exits with 75, unless -E applies to it.
 func (x *execution) notGranted(p *api.Problem, text string) error {
 	looksSuccessful := x.ExitCodeIfOccupied == exit.OK
-	// No other job does this work if an operator has removed it, or if the build counter has restarted.
-	isStopped := p.Removed || p.BuildNumber != 0 || p.SupersededBy == x.RunID
+	// No other job does this work if a person has removed or released it, or if the build counter has restarted.
+	isStopped := p.Removed || p.Withdrawn || p.BuildNumber != 0 || p.SupersededBy == x.RunID
 	switch {
 	case isStopped && looksSuccessful:
 		return exit.With(exit.Occupied, errors.New(text))
