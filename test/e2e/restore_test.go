@@ -129,6 +129,9 @@ func TestOldMembersStopAfterARecovery(t *testing.T) {
 			t.Errorf("%s has opened its votes", n.Name)
 		}
 	}
+	if n1.Said("`lockd set-aside` here") {
+		t.Error("the recovered node's log advises setting its own data aside")
+	}
 	if now, _ := n1.Status(); now.StateHash != recovered.StateHash || !now.Frozen || now.AppliedIndex < gate.Jump {
 		t.Errorf("n1 went from %+v to %+v", recovered, now)
 	}

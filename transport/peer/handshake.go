@@ -357,6 +357,10 @@ func (p *Peer) acceptHandshake(raw net.Conn, from string) (*memberConn, *hello, 
 		if err := writeMessage(conn, w); err != nil {
 			return err
 		}
+		if clusterid.Supersedes(p.config.ClusterID, h.Cluster) { // the reason's advice would be harmful here
+			return fmt.Errorf("%w: %s belongs to the cluster that this one was restored from; see its log",
+				ErrOtherCluster, conn.caller.ID)
+		}
 		if w.Refusal != "" {
 			return fmt.Errorf("%w: %s", refusalErrors[w.Refusal], w.Reason)
 		}
