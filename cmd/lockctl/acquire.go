@@ -62,7 +62,7 @@ func acquireFlags() []acquireFlag {
 		{inKey | inLock, &cli.DurationFlag{Name: "wait", Aliases: w,
 			Usage: "wait at most `DURATION`; needs --session or --ttl"}},
 		{inRun, &cli.BoolFlag{Name: "latest",
-			Usage: "give up waiting when you ask for the same lock with --latest again"}},
+			Usage: "stop waiting when a newer --latest job of the same user asks for the lock"}},
 		{inRun | inLock, &cli.StringFlag{Name: "build-number",
 			Usage: "give up if the lock was ever granted with a build number higher than `N`"}},
 		{inRun | inKey | inLock, &cli.DurationFlag{Name: "min-hold",
@@ -197,7 +197,7 @@ func checkThrough(c *cli.Context, refs []string) error {
 		case through == "":
 			return exit.Usagef("--through needs the reference that is frozen, such as --through prod")
 		case reasonOf(c) == "":
-			return exit.Usagef("--through needs --reason TEXT, for the user who has stopped the work")
+			return exit.Usagef("--through needs --reason TEXT, to tell others why this job must pass")
 		case !slices.ContainsFunc(locks.Distinct(refs), matters):
 			return exit.Usagef("--through %s: %s is not below it", render.Name(through), render.Name(refs[0]))
 		}

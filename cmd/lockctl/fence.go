@@ -40,7 +40,7 @@ Each account has its own tokens. To share them, give the accounts a --dir that o
 can write to.
 
   ` + fenceExample + `
-  lockctl fence --reset prod/shop  # after a cluster was created again`,
+  lockctl fence --reset prod/shop  # after a cluster was recreated`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "slot", Usage: "the holder's slot `N`, if the lock has a limit"},
 			&cli.StringFlag{

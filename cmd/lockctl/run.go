@@ -100,7 +100,7 @@ func (a *app) runCommand() *cli.Command {
 			&cli.BoolFlag{Name: "nonblock", Aliases: []string{"n"}, Usage: "do not wait if the lock is occupied"},
 			&cli.IntFlag{Name: "conflict-exit-code", Aliases: []string{"E"}, Value: exit.Occupied,
 				Usage: "exit with `N` if the lock is occupied, or --latest gives up; " +
-					"an outdated build, or a job that an operator takes out of the queue, never exits with 0"},
+					"a job that is refused as outdated, or taken out of the queue, never exits with 0"},
 			&cli.DurationFlag{Name: "max-hold", DefaultText: "as long as CMD runs",
 				Usage: "stop CMD after `DURATION`, and exit with 124"},
 			&cli.BoolFlag{Name: "with-parent",

@@ -52,9 +52,10 @@ Finally, delete old.key and new.key everywhere. Without systemd, send each lockd
 }
 
 // BeforeThaw lists what the operator must make sure of before a restored cluster grants locks.
-const BeforeThaw = `the holds with a session will end, and the others stay. This table may lack the last changes, so make sure of this:
-  - No node of the lost cluster runs, or can start again.
+const BeforeThaw = `the holds with a session will end, and the others stay. This table may lack the last changes, so check the following:
+  - No node of the lost cluster is running, or can start again. If one has come back, it may have newer data.
   - Clients of the lost cluster may still rely on leases that this table does not know. Those expire after their TTL.
   - Holds without a session that were taken later are missing: stop their work. Those that were released later are back: break them.
   - Freezes that were set later are missing: set them again now, with "lockctl freeze".
+  - Build numbers that were granted later are forgotten: cancel older builds.
   - Users and tokens that were removed later are back: see "lockctl user list".`

@@ -81,7 +81,7 @@ func (f *Fence) enter(ctx context.Context, j job) (leave func(), err error) {
 	if highest := seen.highestFor(j.Claim); highest > j.Token {
 		return nil, exit.With(exit.Lost, fmt.Errorf("token %d of %s is refused, because this machine has seen token %d: "+
 			"another run has had the lock since.\n"+
-			"Only if the cluster was created again, so that its tokens began at 1 again, run here: %s",
+			"Only if the cluster was recreated, which restarts its tokens at 1, run here: %s",
 			j.Token, render.Name(f.Name), highest, f.resetCommand()))
 	}
 	seen.raise(j.Claim)

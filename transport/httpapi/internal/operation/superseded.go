@@ -21,10 +21,10 @@ func superseded(op *gate.Acquire, r *gate.Result) *api.Problem {
 		p.Detail = fmt.Sprintf("run %q has asked again with other options, and that request has replaced this one",
 			r.Run)
 	case op.BuildNumber != 0 && op.BuildNumber < r.BuildNumber:
-		p.Detail = fmt.Sprintf("build %d is older than build %d of run %q; leave the work to it",
+		p.Detail = fmt.Sprintf("build %d is older than build %d of run %q, which replaces it",
 			op.BuildNumber, r.BuildNumber, r.SupersededBy)
 	default:
-		p.Detail = fmt.Sprintf("run %q asked for the same lock later; leave the work to it", r.SupersededBy)
+		p.Detail = fmt.Sprintf("run %q asked for the same lock later, and replaces this request", r.SupersededBy)
 	}
 	return p
 }

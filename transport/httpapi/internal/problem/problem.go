@@ -32,7 +32,7 @@ func NoUser(name string) *api.Problem {
 func Frozen() *api.Problem {
 	return api.NewProblem(api.CodeFrozen,
 		"the cluster is restored and not yet thawed, so it neither grants locks nor renews sessions; "+
-			"an admin runs `lockctl thaw`, and grants begin when the longest TTL has expired")
+			"grants begin once an admin has run `lockctl thaw` and the longest TTL has then passed")
 }
 
 // CheckCaller returns the problem of a caller whose API token is not valid any more.
