@@ -158,8 +158,12 @@ bench-test: ## test the benchmark program itself
 
 ##+ Long suites. CI runs them with LENGTH=short.
 
-soak: ## run the simulation for an hour (SOAK=4h for more), then 100 hours of virtual time
+soak: sim virtual ## run the simulation for an hour (SOAK=4h for more), then 100 hours of virtual time
+
+sim: # the first half of "make soak"
 	$(call by_length,LOCKD_SIM_SEEDS=1000000 LOCKD_SIM_TIME=$(SOAK)) $(TEST) $(call by_length,-v -timeout 0) ./test/sim
+
+virtual: # the second half
 	$(TEST) ./test/virtual $(call by_length,-v -timeout 0 -hours 100)
 
 fault: fault-deps ## cut, delay, pause and kill real nodes (root, 25 minutes)

@@ -53,6 +53,7 @@ func value(t *testing.T, found report.Report, setting, metric string) float64 {
 
 func TestWorkloadsMeasureWhatHappens(t *testing.T) {
 	const about = 0.02
+	reports := make(map[string]report.Report)
 	for _, c := range []struct {
 		workload, setting, metric string
 		want                      float64
@@ -85,10 +86,13 @@ func TestWorkloadsMeasureWhatHappens(t *testing.T) {
 		{"W9", "20000 held, snapshots", "longest snapshot s", 0.51},
 		{"W9", "20000 held, restart", "until ready s", 1.5},
 	} {
-		found, err := run(t, newFake(faults{}), c.workload)
-		if err != nil {
-			t.Errorf("%s: %v", c.workload, err)
-			continue
+		found, hasRun := reports[c.workload]
+		if !hasRun {
+			var err error
+			if found, err = run(t, newFake(faults{}), c.workload); err != nil {
+				t.Fatalf("%s: %v", c.workload, err)
+			}
+			reports[c.workload] = found
 		}
 		if got := value(t, found, c.setting, c.metric); math.Abs(got-c.want) > about*math.Abs(c.want) {
 			t.Errorf("%s, %s: %s is %v, want %v", c.workload, c.setting, c.metric, got, c.want)

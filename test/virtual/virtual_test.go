@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"runtime/debug"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -21,6 +22,12 @@ var (
 	scale = flag.Int("scale", 0, "with -seed: the timing multiplier")
 	nodes = flag.Bool("nodelog", false, "write the nodes' logs of a single run to standard error")
 )
+
+// The heap is small, so by default the collector would scan the same goroutines many times a second.
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(400)
+	m.Run()
+}
 
 // logs returns where the nodes write their logs; nil to discard them.
 func logs() io.Writer {
