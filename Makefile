@@ -30,7 +30,7 @@ TEST  = $(GO) test -vet=off -count=1 $(TESTFLAGS)
 SUITE = LOCKD_TEST_LENGTH=$(LENGTH) $(TEST)
 WITH_RACE = CGO_ENABLED=1 TESTFLAGS='-race -timeout 40m'
 # "make test" runs all packages but these, which have targets of their own.
-SUITES = attack badnode clients compat disk e2e fault jobs load lockctl sdk sim slow virtual
+SUITES = attack badnode clients compat disk e2e fault jobs load sdk sim slow virtual $(call by_length,lockctl)
 # by_length returns its first argument if LENGTH is long, and else its second.
 by_length = $(if $(filter long,$(LENGTH)),$1,$2)
 $(if $(filter short long,$(LENGTH)),,$(error LENGTH is "$(LENGTH)": choose short or long))
@@ -85,7 +85,6 @@ clean: ## stop the local cluster and remove everything that was built
 test: LENGTH = short
 test: ## run the tests that need only Go (LENGTH=long: slow ones, too)
 	$(TEST) $(call by_length,,-short) $$($(GO) list $(PACKAGES) | grep -v -x -F $(patsubst %,-e $(shell $(GO) list -m)/test/%,$(SUITES)))
-	$(call by_length,,$(TEST) -run TestScripts/^cluster_ ./test/lockctl)
 
 lint: ## run the linters of all languages, and govulncheck
 	@unformatted=$$(gofmt -l $(filter-out build/,$(wildcard */))) || exit 1; \

@@ -7,7 +7,8 @@
 // and, in NAME, a name that no other script uses. All scripts run in parallel on one cluster
 // and must not touch its nodes. A script whose file name begins with cluster_ has a cluster of
 // its own, and in NEW_CLIENTS and NEW_PEERS free addresses for one node more. One whose name
-// begins with noproc_ has a lockctl with the code for macOS.
+// begins with noproc_ has a lockctl with the code for macOS. With -short, as in "make test", only
+// the cluster_ scripts run.
 //
 // These commands come on top of the language's own:
 //

@@ -23,6 +23,9 @@ func TestMain(m *testing.M) {
 
 func prepared(m *testing.M) int {
 	flag.Parse()
+	if run := flag.Lookup("test.run").Value; testing.Short() && run.String() == "" {
+		_ = run.Set("TestScripts/^cluster_") // a string flag accepts any value
+	}
 	parallel := parallelScripts
 	if raceDetector { // its processes are too slow for that many short leases
 		parallel /= 2
