@@ -110,7 +110,7 @@ bench-check: ## compare the allocations of the hot paths with bench/check/baseli
 	cd bench && $(GO) run ./check
 
 browser: browser-deps ## test the web page in Chromium (LOCKD_SCREENSHOTS=DIR keeps pictures)
-	cd test/tools/browser && $(TEST) .
+	cd test/tools/browser && $(TEST) -exec ./own-network.sh .
 
 operations: fault-deps ## run every command of docs/OPERATIONS.md, and upgrades under load (root, 5 minutes)
 	@scripts/install-tools.sh curl=curl openssl=openssl setpriv=util-linux useradd=passwd /bin/kill=procps
@@ -294,7 +294,7 @@ bench-clients-deps: etcd-deps
 	cd bench/peers && $(GO) build -o ../../bin/peers/peers .
 
 browser-deps:
-	@scripts/install-tools.sh chromium=chromium
+	@scripts/install-tools.sh chromium=chromium ip=iproute2
 
 compat-deps: java-deps
 	@scripts/install-tools.sh python3=python3 npm=npm
