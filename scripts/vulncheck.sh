@@ -20,7 +20,8 @@ if [[ $code == 3 && -z ${VULN_STRICT:-} ]] &&
 	[[ $(grep -c '^Vulnerability #' "$database/report") == $(grep -c '^  Standard library' "$database/report") ]] &&
 	! grep -q '^  Module: ' "$database/report"; then
 	grep -v '^ *#\|Example traces\|More info\|^$' "$database/report"
-	echo "WARNING: $(go env GOVERSION) has these vulnerabilities. Build what you deploy with a Go release that has the fixes."
+	echo "WARNING: $(go env GOVERSION) has these vulnerabilities." \
+		"Build what you deploy with a Go release that has the fixes."
 	exit 0
 fi
 cat "$database/report"
