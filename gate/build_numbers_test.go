@@ -52,3 +52,15 @@ func TestTrimmingBoundsFailedNamesAndStillTellsTheRetry(t *testing.T) {
 		}
 	}
 }
+
+func TestAtLevel4TrimmingKeepsFailedNames(t *testing.T) {
+	l := atLevel(t, 4)
+	for _, text := range []string{"a", "b"} {
+		l.apply(take("job", 0, text), Acquired)
+		l.apply(failure("job", text), Released)
+	}
+	l.apply(&TrimHistory{Names: 1}, Done)
+	if l.histories.Len() != 2 {
+		t.Errorf("%d names have a history", l.histories.Len())
+	}
+}
