@@ -21,7 +21,7 @@ var daysFromToday = map[string]int{"yesterday": -1, "today": 0, "tomorrow": 1}
 var recurringDays = []string{"Mon", "Monday", "Jan 2", "Jan 02"}
 
 // mostDaysAhead keeps a date of the past month from meaning next year.
-const mostDaysAhead = 335
+const mostDaysAhead = 365 - 31
 
 func parseCalendar(text string, now time.Time, toward direction) (period, bool) {
 	day, clock, zoneName := splitCalendar(text, now)

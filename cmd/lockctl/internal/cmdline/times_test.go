@@ -88,6 +88,7 @@ func TestParseEnd(t *testing.T) {
 		{berlin, "2026-12-31 08:00", "Jan 2 08:00", "in 48h0m"},
 		{berlin, friday, "Mar 20 09:00", "in the past"},
 		{berlin, "2027-01-01 08:00", "Dec 30", "in the past"},
+		{berlin, "2026-12-31 08:00", "Dec 1", "in the past"},
 		{"UTC", friday, "Jan 2 16:00", "in 6912h0m"},
 		{berlin, friday, "now", "in the past"},
 		{berlin, friday, "-2h", "in the past"},
