@@ -63,6 +63,7 @@ func (d *Dir) printRestored(identity *datadir.Identity, first fsm.State, others 
 		return err
 	}
 	_, err := fmt.Fprintf(d.stdout, `The cluster is restored and not yet thawed. Its next token is %d.
+Make sure that every node of the old cluster is stopped, or both clusters could grant the same lock.
 When the others have joined, run:
 
   sudo lockctl thaw
