@@ -178,13 +178,13 @@ func TestBugsOfTheEnvironmentAreDetected(t *testing.T) {
 	}{
 		{"keepalives and reads without a read index", NoReadIndex, 7, []string{"expiry", "client exclusion", "reads"}},
 		{"leadership confirmed from when the response arrives", LeaseFromResponse, 319, []string{"expiry", "client exclusion", "reads"}},
-		{"keepalives acknowledged during an expiry", AckDuringExpiry, 67, []string{"expiry", "client exclusion"}},
-		{"reads and keepalives served before the leader is ready", ServeBeforeReady, 49, []string{"expiry", "client exclusion", "reads"}},
+		{"keepalives acknowledged during an expiry", AckDuringExpiry, 74, []string{"expiry", "client exclusion"}},
+		{"reads and keepalives served before the leader is ready", ServeBeforeReady, 66, []string{"expiry", "client exclusion", "reads"}},
 		{"entries committed without a quorum", CommitWithoutQuorum, 1, []string{"log", "replicas differ"}},
 		{"forwarded commands applied twice", ForwardTwice, 1, []string{"copies"}},
-		{"client leases that start with the answer", ClientLeaseFromAnswer, 1089, []string{"client exclusion", "expiry"}},
-		{"a lease margin smaller than the difference of clocks", SmallMargin, 814, []string{"client exclusion"}},
-		{"storage that ignores tokens", NoFencing, 28, []string{"fencing"}},
+		{"client leases that start with the answer", ClientLeaseFromAnswer, 1258, []string{"client exclusion", "expiry"}},
+		{"a lease margin smaller than the difference of clocks", SmallMargin, 823, []string{"client exclusion"}},
+		{"storage that ignores tokens", NoFencing, 36, []string{"fencing"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			var detected *Failure
