@@ -3,7 +3,7 @@ info:
   title: lockd
   version: "1"
   description: |
-    A lock service for a handful of machines. Any node takes any request; nodes that do not lead forward it.
+    A lock service for a handful of machines. Any node accepts any request; followers forward it to the leader.
 
     Durations in requests are Go duration strings ("250ms", "1m30s"). Durations in answers are integers whose names end
     in `_ms`. Times are in RFC 3339 and UTC.
@@ -15,8 +15,8 @@ info:
     leader. A client may choose the request id. Answers with status 429 and 503 have Retry-After. A header of more than 32 KiB,
     with cookies and tokens, is `431 header_too_large`.
 
-    A closed cluster needs the token of a user, and lists show what that user may read. An open one, which listens on
-    loopback only, needs none. See rule 16 in docs/RULES.md.
+    If the cluster requires authentication, send a user's API token; lists show what that user may read. Otherwise the cluster listens on
+    loopback only, and needs no token. See rule 16 in docs/RULES.md.
 security: [{bearer: []}, {basic: []}, {}]
 servers:
   - url: http://127.0.0.1:7410
@@ -82,7 +82,7 @@ paths:
       summary: Release a key, or withdraw a waiting request for it
       description: |
         If the answer is lost, send the same body again, to any node. `not_held` then means that the first request was applied, or
-        that the lock was lost before. Name the token if the run may have acquired again since.
+        that the lock was lost before. Include the fencing token if the run may have acquired the lock again since.
       requestBody:
         required: true
         content:
@@ -139,10 +139,10 @@ paths:
       operationId: listKeys
       summary: List the keys in use, or show one
       description: |
-        The list shows at most ten holders and ten waiting requests of each key. To see more of them, name the key and send its
+        The list shows at most ten holders and ten waiting requests of each key. To see more of them, pass `key` and send its
         `next` as `after`.
 
-        With `key`, the answer is that of GET /v1/keys/{key}. Use it for keys that proxies may change in a path (`a//b`, `..`).
+        With `key`, the response is the same as for GET /v1/keys/{key}. Use it for keys that proxies may change in a path (`a//b`, `..`).
       parameters:
         - $ref: '#/components/parameters/KeyParam'
         - $ref: '#/components/parameters/Prefix'
@@ -229,7 +229,7 @@ paths:
       summary: Release references, all or none
       description: |
         If the answer is lost, send the same body again, to any node. `not_held` then means that the first request was applied, or
-        that the lock was lost before. Name the token if the run may have acquired again since.
+        that the lock was lost before. Include the fencing token if the run may have acquired the lock again since.
       requestBody:
         required: true
         content:
@@ -391,7 +391,7 @@ paths:
       tags: [locks]
       operationId: promoteRequest
       summary: Put a waiting request ahead of all ordinary ones
-      description: It stays behind the requests that went first before it, and ends no hold. Needs break permission for all its names, and level 3
+      description: It stays behind earlier requests that went first, and does not affect any hold. Needs break permission for all its names, and level 3
       requestBody:
         required: true
         content:
@@ -643,7 +643,7 @@ paths:
         nothing, even if another run holds the reference by then. The answer is 409 if the lock was broken or lifted, or if the
         reference is locked and `ID` has not held it.
 
-        A body without `Operation` is that of `force-unlock`. It also breaks the lock that Terraform took with this `ID` as
+        A body without `Operation` comes from `force-unlock`. It also breaks the lock that Terraform took with this `ID` as
         another user, which needs `break` permission. A lock that was broken before counts as unlocked.
       x-method-alias: UNLOCK
       parameters:
@@ -705,7 +705,7 @@ paths:
       operationId: fleetLockSteadyState
       summary: Release a reboot slot, for Zincati and other FleetLock clients
       description: |
-        The answer is 200 even if the machine holds no slot. The limit need not be that of the grant.
+        The answer is 200 even if the machine holds no slot. The limit need not match the one used to take the slot.
       parameters:
         - $ref: '#/components/parameters/FleetLockBase'
         - $ref: '#/components/parameters/FleetLockProtocol'
@@ -734,7 +734,7 @@ paths:
       operationId: history
       summary: Show how the last grants of a name ended
       description: |
-        Send exactly one of `key` and `ref`. The answer has the last eight endings, the newest first. `GET /v1/timeline`
+        Send exactly one of `key` and `ref`. The response lists how the last eight grants ended, newest first. `GET /v1/timeline`
         goes further back. Below level 4, the cluster remembers only 16 384 names whose last holder ended well, and as many others.
       parameters:
         - {name: key, in: query, description: The key, schema: {type: string, minLength: 1, maxLength: 512}}
@@ -760,11 +760,11 @@ paths:
       summary: Show the long history of a name or a tree
       description: |
         The holds, waits and freezes of a key, a reference or a tree, with the freezes and tree locks above it (rule 30).
-        A tree has only what you may read. A page before the last may be short or empty. Needs level 4.
+        For a tree, it lists only the names that you may read. A page before the last may be short or empty. Needs level 4.
       parameters:
         - {name: key, in: query, description: The key, schema: {type: string, minLength: 1, maxLength: 512}}
         - {name: ref, in: query, description: The reference, schema: {type: string, minLength: 1}}
-        - {name: scope, in: query, description: 'tree adds the references below ref, or without ref all', schema: {$ref: '#/components/schemas/Scope'}}
+        - {name: scope, in: query, description: '`tree` adds the references below `ref`, or all references if `ref` is absent', schema: {$ref: '#/components/schemas/Scope'}}
         - {name: since, in: query, description: Leaves out what ended before this time, schema: {$ref: '#/components/schemas/Time'}}
         - {name: until, in: query, description: Leaves out what was asked for after this time, schema: {$ref: '#/components/schemas/Time'}}
         - $ref: '#/components/parameters/After'
@@ -813,7 +813,7 @@ paths:
       tags: [locks]
       operationId: listLosses
       summary: Show the holds that have expired or were broken
-      description: The cluster remembers the last 4096 of each. At level 1 it has breaks only
+      description: The cluster remembers the last 4096 of each. At level 1 it records only breaks
       parameters:
         - {name: search, in: query, description: 'A part of the name, run, user, program, host or a reason, in upper or lower case', schema: {type: string, maxLength: 512}}
         - $ref: '#/components/parameters/Prefix'
@@ -1407,7 +1407,7 @@ paths:
       operationId: profile
       summary: Get a CPU or heap profile of this node
       description: >-
-        For admins. A node takes one profile at a time, and answers 429 meanwhile. It collects its garbage before a heap profile.
+        For admins. A node takes one profile at a time, and returns 429 meanwhile. It runs a garbage collection before a heap profile.
       parameters:
         - {name: kind, in: path, required: true, description: cpu or heap, schema: {type: string, pattern: '^(cpu|heap)$'}}
         - {name: seconds, in: query, description: How long a CPU profile measures. The default is 10, schema: {type: integer, minimum: 1, maximum: 120}}
@@ -1477,7 +1477,7 @@ paths:
       operationId: thaw
       summary: Let a restored cluster grant locks again
       description: >-
-        For admins. It ends all sessions from before the restore.
+        For admins. It closes all sessions from before the restore.
       requestBody:
         content:
           application/json:
@@ -1531,14 +1531,14 @@ paths:
       operationId: restart
       summary: Have this node stop and execute its program again
       description: >-
-        The node does not ask whether the others can continue without it. `lockd restart` does.
+        The node does not check whether the others can continue without it. `lockd restart` does.
       requestBody:
         content:
           application/json:
             schema: {type: object, additionalProperties: false}
       responses:
         "200":
-          description: It will.
+          description: The node will restart.
           headers: *headers
           content:
             application/json:
@@ -1610,7 +1610,7 @@ paths:
             schema: {$ref: '#/components/schemas/MemberRemove'}
       responses:
         "200":
-          description: They leave.
+          description: The members are leaving.
           headers: *headers
           content:
             application/json:
@@ -1754,8 +1754,8 @@ paths:
       operationId: overview
       summary: Search and sort keys and references
       description: >-
-        The node answers from its own lock table, even without a leader, but with 503 until it has caught up once since it started.
-        It looks at 30 000 holds, and as many waiting requests and freezes, at most. A reference that the caller may not read is listed
+        The node answers from its own lock table, even without a leader, but returns 503 until it has caught up after a start.
+        It scans at most 30 000 each of holds, waiting requests and freezes. A reference that the caller may not read is listed
         with its tree holds and tree requests, if they cover a name that the caller may read.
       parameters:
         - {name: search, in: query, description: 'Only names where this text is in the name or in a run id, user, program, host or reason, in upper or lower case', schema: {type: string, maxLength: 512}}
@@ -1802,7 +1802,7 @@ paths:
       operationId: login
       summary: Sign a browser in
       description: >-
-        The token goes into the HttpOnly cookie `lockd_NODE`, which counts like a bearer token in requests of the same origin.
+        The token goes into the HttpOnly cookie `lockd_NODE`, which is accepted like a bearer token in same-origin requests.
       requestBody:
         content:
           application/json:
@@ -1846,7 +1846,7 @@ paths:
       operationId: loginLink
       summary: Make a link that opens the web page as the caller
       description: >-
-        The code in the link works at this node, once and for a minute. A new link of the same user revokes the previous one.
+        The code in the link works once, only at this node, and expires after a minute. A new link for the same user revokes the previous one.
       requestBody:
         content:
           application/json:
@@ -1913,7 +1913,7 @@ paths:
       operationId: live
       summary: Report whether the node works or needs a restart
       description: >-
-        The answer comes at once. It is 500 if the node has hung for about ten seconds, and not because of
+        The answer comes at once. It is 500 if the node has hung for about ten seconds for a reason other than
         its disk: only a restart helps then. A node without a leader answers 200, and so does a node whose
         disk has stalled. Use this path for a liveness probe.
       responses:
@@ -1990,15 +1990,15 @@ components:
     basic: {type: http, scheme: basic, description: The token is the password. The user name is ignored}
   headers:
     Node: {description: The name of the node that answered, required: true, schema: {type: string, minLength: 1}}
-    Index: {description: The log index at which the answer holds, required: true, schema: {type: integer, format: int64, minimum: 0}}
-    RequestId: {description: The name of the request, required: true, schema: {type: string, minLength: 1, maxLength: 64}}
+    Index: {description: The log index that the response reflects, required: true, schema: {type: integer, format: int64, minimum: 0}}
+    RequestId: {description: The id of the request, required: true, schema: {type: string, minLength: 1, maxLength: 64}}
     Leader: {description: The client URL of the leader, schema: {type: string}}
     RetryAfter: {description: Seconds to wait before trying again, required: true, schema: {type: integer, minimum: 0}}
   parameters:
     KeyPath: {name: key, in: path, required: true, description: 'The key. It may contain slashes. For a key with an empty, `.` or `..` segment use GET /v1/keys?key=', schema: {type: string, minLength: 1, maxLength: 512}}
     RefPath: {name: ref, in: path, required: true, description: The reference. It may contain slashes, schema: {type: string, minLength: 1}}
     FleetLockBase: {name: base, in: path, required: true, description: 'REF/limit/N: a reference, and how many machines of one group may reboot at a time (1 to 10000)', schema: {type: string, minLength: 1}}
-    FleetLockProtocol: {name: Fleet-Lock-Protocol, in: header, required: true, description: The protocol demands it, schema: {type: string, pattern: '^true$'}}
+    FleetLockProtocol: {name: Fleet-Lock-Protocol, in: header, required: true, description: The protocol requires it, schema: {type: string, pattern: '^true$'}}
     RunPath: {name: run_id, in: path, required: true, description: 'The run id. Write a slash in it as %2F. Some proxies decode that: then use /v1/runs?run_id=', schema: {type: string, minLength: 1, maxLength: 128}}
     RunParam: {name: run_id, in: query, required: true, description: The run id, schema: {type: string, minLength: 1, maxLength: 128}}
     UserPath: {name: name, in: path, required: true, description: The name of the user, schema: {type: string}}
@@ -2028,7 +2028,7 @@ components:
     Forbidden:
       description: |
         forbidden: the user has no rule for this, or does not own the session. Without the field `user`,
-        a web page of another origin sent the request, or the header Host has a name that the node does not know. It
+        a web page of another origin sent the request, or the Host header contains a name that the node does not know. It
         knows IP addresses, names without a dot, those in its certificate, and those in the flags --advertise and --allow-host.
       headers: *headers
       content:
@@ -2049,7 +2049,7 @@ components:
               - {$ref: '#/components/schemas/Problem'}
               - {properties: {code: {enum: [unauthenticated]}}}
     FleetLockRefused:
-      description: A problem in the form of FleetLock
+      description: An error in FleetLock's format
       headers: *headers
       content:
         application/json:
@@ -2095,7 +2095,7 @@ components:
               - {$ref: '#/components/schemas/Problem'}
               - {properties: {code: {enum: [upgrade_refused]}}}
     ThawRefused:
-      description: 'thaw_refused: members of another cluster have called since the restore'
+      description: 'thaw_refused: members of another cluster have contacted this one since the restore'
       headers: *headers
       content:
         application/problem+json:
@@ -2115,7 +2115,7 @@ components:
               - {$ref: '#/components/schemas/Problem'}
               - {properties: {code: {enum: [forbidden]}}}
     MembersRefused:
-      description: 'members_refused: the members cannot change like this. The detail says why, and names the command that helps'
+      description: 'members_refused: this membership change is not allowed. The detail says why, and which command to run'
       headers: *headers
       content:
         application/problem+json:
@@ -2225,8 +2225,8 @@ components:
       maxLength: 128
     SessionId: {type: string, minLength: 1}
     Token: {type: integer, format: int64, minimum: 1, maximum: 9007199254740991, description: The fencing token}
-    Mode: {type: string, enum: [exclusive, shared], description: 'An acquire without it is exclusive, unless it has a limit above 1'}
-    Scope: {type: string, enum: [node, tree], description: 'An acquire without it locks the node alone'}
+    Mode: {type: string, enum: [exclusive, shared], description: 'The default for an acquire is exclusive, unless it has a limit above 1'}
+    Scope: {type: string, enum: [node, tree], description: 'The default for an acquire is `node`, which locks the reference alone'}
     Seq: {type: integer, format: int64, minimum: 1, description: 'The number of this command in its session, from 1. The cluster applies a command once, however often you send it'}
     Acked: {type: integer, format: int64, minimum: 0, description: You have seen the answers to all seqs up to this one}
     Done: {type: array, maxItems: 4096, items: {type: integer, format: int64, minimum: 1}, description: Later seqs whose answers you have seen}
@@ -2262,18 +2262,18 @@ components:
         end: {type: string, enum: [expired, broken]}
     Attributes:
       type: object
-      description: Fields of an acquire of references that come back in its request, grants and holds. any and hold_for need level 2, also_through, outer_run_id and until_success level 4, build_number level 5, the others level 3
+      description: Fields of an acquire of references that are returned in its request, grants and holds. any and hold_for need level 2, also_through, outer_run_id and until_success level 4, build_number level 5, the others level 3
       properties:
         any: {type: integer, minimum: 1, maximum: 64, description: 'Makes the references a pool, of which the run gets this many'}
         hold_for: {$ref: '#/components/schemas/Duration', description: 'From 1s to 8760h. A persistent hold expires this long after its grant. Cannot be combined with min_hold'}
         first: {$ref: '#/components/schemas/First'}
         keep_on_failure: {$ref: '#/components/schemas/KeepOnFailure'}
         through: {$ref: '#/components/schemas/Reference', description: 'The request passes the freezes, tree locks and kept holds on this reference, and your bookings there (rule 25). Needs a reason, and break permission except for your own tree locks and bookings'}
-        also_through: {type: array, maxItems: 15, items: {$ref: '#/components/schemas/Reference'}, description: 'Further references like through, which it needs. In a hold, the two also contain what it has inherited. Reads leave out a reference that covers nothing that you may read'}
+        also_through: {type: array, maxItems: 15, items: {$ref: '#/components/schemas/Reference'}, description: 'More references to pass. Requires through. In a hold, both fields also contain inherited references. Reads include a reference only if it covers a name that you may read'}
         outer_run_id: {$ref: '#/components/schemas/OuterRunId'}
         until_success: {$ref: '#/components/schemas/UntilSuccess'}
         build_number: {$ref: '#/components/schemas/BuildNumber', description: 'The request is refused as `superseded` if the reference was granted with a higher number. Only for one exclusive reference, in a session'}
-    OuterRunId: {type: string, maxLength: 128, description: 'Your run for which this one does a part of the work (rule 28). The request passes the freezes that the outer run would pass, and goes ahead of the requests that wait for its holds. Needs level 4'}
+    OuterRunId: {type: string, maxLength: 128, description: 'Another of your runs, on whose behalf this one works (rule 28). The request passes the freezes that the outer run would pass, and goes ahead of the requests that wait for its holds. Needs level 4'}
     UntilSuccess: {type: boolean, description: 'Only a success (rule 29) leaves the name blocked for the rest of min_hold. Needs min_hold, a hold in a session, and level 4'}
     First: {type: boolean, description: 'The request goes ahead of all ordinary ones. Needs break permission, a reason and level 3'}
     KeepOnFailure: {$ref: '#/components/schemas/Duration', description: 'From 1s to 8760h. If the hold is released with a failure or its session expires, the run keeps it for this long, with a new token. Needs level 3'}
@@ -2284,8 +2284,8 @@ components:
       description: A release can say that the work has failed. This needs level 3
       properties:
         failure: {$ref: '#/components/schemas/Failure'}
-        no_keep: {type: boolean, description: The hold ends in spite of its keep_on_failure}
-        unfinished: {type: boolean, description: 'The job was cancelled or never began, so it is neither a success nor a failure in a row (rule 29). Needs level 4'}
+        no_keep: {type: boolean, description: Releases the hold despite its keep_on_failure}
+        unfinished: {type: boolean, description: 'The job was cancelled or never began, so it counts as neither a success nor a failure (rule 29). Needs level 4'}
     PreviousFailure:
       type: object
       description: The last holder, if its work has failed
@@ -2316,9 +2316,9 @@ components:
       properties:
         ref: {$ref: '#/components/schemas/Reference'}
         labels: {$ref: '#/components/schemas/Labels'}
-        merge: {type: boolean, description: The stored labels that labels does not name stay. Needs level 4}
+        merge: {type: boolean, description: Keeps the stored labels that are not in `labels`. Needs level 4}
         unset: {type: array, maxItems: 16, items: {type: string, maxLength: 63}, description: The labels to remove. Needs merge}
-        expect: {$ref: '#/components/schemas/Duration', description: 'From 1s to 9600h. The resource is overdue after this long without a success. 0s removes that. If it is absent, the stored one stays. Needs level 4'}
+        expect: {$ref: '#/components/schemas/Duration', description: 'From 1s to 9600h. The resource is overdue after this long without a success. 0s removes the expectation. If absent, the stored value is kept. Needs level 4'}
     ResourceChanged:
       type: object
       required: [changed]
@@ -2335,7 +2335,7 @@ components:
         state: {$ref: '#/components/schemas/Use'}
         holders: {type: array, items: {$ref: '#/components/schemas/NamedHold'}, description: The first holds on it and on the trees above it}
         freezes: {type: array, items: {$ref: '#/components/schemas/Freeze'}, description: The first freezes on it and above it}
-        succeeded_at: {$ref: '#/components/schemas/Time', description: The end of its last success (rule 29)}
+        succeeded_at: {$ref: '#/components/schemas/Time', description: When its last successful job finished (rule 29)}
         failures: {type: integer, format: int64, minimum: 1, description: The failures since then}
         last_failure: {$ref: '#/components/schemas/Failure'}
         failing: {type: boolean, description: Three or more jobs have failed in a row}
@@ -2352,7 +2352,7 @@ components:
         counts: {$ref: '#/components/schemas/UseCounts'}
         waiters: {type: array, items: {$ref: '#/components/schemas/Wait'}, description: 'The first 50 requests for any of the resources, each once, without their blockers'}
         waiter_count: {type: integer, minimum: 1, maximum: 1000}
-        next: {type: string, description: The parameter after of the next page. Absent on the last page}
+        next: {type: string, description: Send it as `after` to get the next page. Absent on the last page}
     FreezeId: {type: string, minLength: 1, maxLength: 128, description: Tells the freezes of one reference apart}
     FrozenBy: {type: array, maxItems: 10, items: {$ref: '#/components/schemas/Reference'}, description: The first references whose freezes are in the way of the request}
     Freeze:
@@ -2375,7 +2375,7 @@ components:
       additionalProperties: false
       properties:
         ref: {$ref: '#/components/schemas/Reference'}
-        id: {$ref: '#/components/schemas/FreezeId', description: 'A freeze with this id gets the new reason and expiry. Without it, the node makes one up, so a repeat adds a second freeze'}
+        id: {$ref: '#/components/schemas/FreezeId', description: 'A freeze with this id gets the new reason and expiry. Without it, the node generates one, so a repeat adds a second freeze'}
         reason: {$ref: '#/components/schemas/Reason'}
         for: {$ref: '#/components/schemas/Duration', description: 'From 1s to 8760h, counted from now. Without it, the freeze stays until it is removed'}
         client: {$ref: '#/components/schemas/ClientInfo'}
@@ -2418,22 +2418,22 @@ components:
       additionalProperties: false
       properties:
         freezes: {type: array, items: {$ref: '#/components/schemas/Freeze'}}
-        next: {type: string, description: The parameter after of the next page. Absent on the last page}
+        next: {type: string, description: Send it as `after` to get the next page. Absent on the last page}
     Work:
       type: object
       required: [ref, running, running_count, persistent, persistent_count]
       additionalProperties: false
       properties:
         ref: {$ref: '#/components/schemas/Reference'}
-        running: {type: array, items: {$ref: '#/components/schemas/NamedHold'}, description: 'The first 20 holds under which a job may be running: those of sessions, of Terraform and of FleetLock, and lock delays'}
+        running: {type: array, items: {$ref: '#/components/schemas/NamedHold'}, description: 'The first 20 holds under which a job may be running: holds in sessions, Terraform and FleetLock holds, and lock delays'}
         running_count: {type: integer, minimum: 0}
         persistent: {type: array, items: {$ref: '#/components/schemas/NamedHold'}, description: 'The first 20 other holds of runs, such as kept ones, bookings and tree locks'}
         persistent_count: {type: integer, minimum: 0}
         partial: {type: boolean, description: 'There are more than 30 000 holds, and only those were counted'}
-    Lift: {type: boolean, description: 'Releases a persistent hold on behalf of its run. That is not a loss, and repairs a kept failure. reason may then be empty. Needs token, and level 4'}
+    Lift: {type: boolean, description: 'Releases a persistent hold on behalf of its run. That is not a loss, and a kept failure counts as repaired. reason may then be empty. Needs token, and level 4'}
     Promote:
       type: object
-      description: Send key or ref, any name for which the request waits
+      description: Send key or ref. It may be any name that the request is waiting for
       required: [request, reason]
       allOf: [{oneOf: [{required: [key]}, {required: [ref]}]}]
       additionalProperties: false
@@ -2456,11 +2456,11 @@ components:
     Parked: {type: boolean, description: 'Too few references of the pool are in service, so the request does not block others'}
     HoldFields:
       type: object
-      description: "What a run holds. run_id is absent while a lock delay or min_hold blocks the name, scope for keys, limit and slot for references without a limit, and expires_in_ms and last_heard_ms if the leader did not answer"
+      description: "What a run holds. run_id is absent while a lock delay or min_hold blocks the name. scope is absent for keys. limit and slot are absent for references without a limit. expires_in_ms and last_heard_ms are absent if the leader did not respond"
       required: [token, mode, acquired_at, held_ms, client]
       allOf: [{$ref: '#/components/schemas/Attributes'}]
       properties:
-        last_heard_ms: {$ref: '#/components/schemas/Milliseconds', description: Since the leader last renewed the session}
+        last_heard_ms: {$ref: '#/components/schemas/Milliseconds', description: The time since the leader last renewed the session}
         ends_at: {$ref: '#/components/schemas/Time', description: When hold_for expires}
         user: {$ref: '#/components/schemas/Owner'}
         run_id: {$ref: '#/components/schemas/RunId'}
@@ -2479,8 +2479,8 @@ components:
         min_hold_until: {$ref: '#/components/schemas/Time'}
         kept: {$ref: '#/components/schemas/Kept'}
         failure: {$ref: '#/components/schemas/Failure'}
-        to_be_kept: {type: boolean, description: The hold is going to stay when it leaves its session}
-        freeze: {type: boolean, description: 'This is not a hold. It represents the first of the `freezes` beside its list, for clients that do not know that field'}
+        to_be_kept: {type: boolean, description: The hold will be kept when it leaves its session}
+        freeze: {type: boolean, description: 'This is not a hold. It represents the first entry of the accompanying `freezes`, for clients that do not know that field'}
     Hold:
       allOf: [{$ref: '#/components/schemas/HoldFields'}]
       unevaluatedProperties: false
@@ -2494,7 +2494,7 @@ components:
         request: {$ref: '#/components/schemas/RequestNumber'}
         parked: {$ref: '#/components/schemas/Parked'}
         pool_size: {type: integer, minimum: 1, description: The number of references from which the request wants `any`. GET /v1/runs names them}
-        reason: {type: string, description: The first 128 bytes. GET /v1/runs has all}
+        reason: {type: string, description: The first 128 bytes. GET /v1/runs returns the full text}
         where: {$ref: '#/components/schemas/Where'}
         ref: {type: string, description: Only in waiting_above and in a list of resources}
         limit: {type: integer, minimum: 1}
@@ -2514,7 +2514,7 @@ components:
         frozen_by: {$ref: '#/components/schemas/FrozenBy'}
         client: {$ref: '#/components/schemas/ClientInfo'}
         promoted_by: {$ref: '#/components/schemas/BrokenBy'}
-    BlockedBy: {type: array, maxItems: 10, description: 'The first runs for which the request waits: those that hold, then those that came before', items: {$ref: '#/components/schemas/RunId'}}
+    BlockedBy: {type: array, maxItems: 10, description: 'The first runs for which the request waits: holders, then earlier waiters', items: {$ref: '#/components/schemas/RunId'}}
     MoreBlockers: {type: boolean, description: There are more runs than `blocked_by` lists}
     HolderCount: {type: integer, minimum: 0, description: 'How many holders there are on all pages, including ended holds that still block the name'}
     WaiterCount: {type: integer, minimum: 0, description: How many waiting requests there are on all pages}
@@ -2537,12 +2537,12 @@ components:
       not: {anyOf: [{required: [ttl, session]}, {required: [ttl, seq]}]}
       properties:
         run_id: {$ref: '#/components/schemas/RunId'}
-        ttl: {$ref: '#/components/schemas/Duration', description: 'The lock ends this long after its last keepalive. Send one every third of this time'}
-        wait: {$ref: '#/components/schemas/Duration', description: 'How long the request may wait in the queue. Without it, the answer to a taken lock is `occupied`'}
+        ttl: {$ref: '#/components/schemas/Duration', description: 'The lock expires this long after its last keepalive. Send one every third of this time'}
+        wait: {$ref: '#/components/schemas/Duration', description: 'How long the request may wait in the queue. Without it, a request for a taken lock is refused as `occupied`'}
         persistent: {type: boolean, description: 'The hold belongs to no session and stays until it is released or broken, or its hold_for expires. session or ttl is then for the waiting request alone.'}
         open: {$ref: '#/components/schemas/SessionOpen', description: 'Opens the session first, if it is only reserved. Needs session, seq and level 3'}
-        latest: {type: boolean, description: 'Once queued or granted, the request ends your older waiting one that said latest and has the same names. That is answered `superseded`. Needs wait, session and seq'}
-        min_hold: {$ref: '#/components/schemas/Duration', description: 'At most 24h. If the hold ends sooner after its first grant, what it held exclusively, or its slot, stays blocked for every run for the remaining time'}
+        latest: {type: boolean, description: 'Once queued or granted, the request cancels your older waiting request with latest for the same names, which gets `superseded`. Needs wait, session and seq'}
+        min_hold: {$ref: '#/components/schemas/Duration', description: 'At most 24h. If the hold ends within this time of its first grant, what it held exclusively, or its slot, stays blocked for every run for the remaining time'}
         poll: {$ref: '#/components/schemas/Duration', description: 'After this time the answer is 202. Send the same body again, to any node, to keep your place. Stay below the timeouts of proxies'}
         reason: {$ref: '#/components/schemas/Reason'}
     KeyAcquire:
@@ -2672,8 +2672,8 @@ components:
         mode: {$ref: '#/components/schemas/Mode'}
         scope: {$ref: '#/components/schemas/Scope'}
         refs: {type: array, minItems: 1, maxItems: 64, items: {$ref: '#/components/schemas/LockWant'}}
-        where: {$ref: '#/components/schemas/Where', description: 'Asks for `any` of the resources below ref that match, by default for one. Needs a rule for everything below ref, and level 3'}
-        extend: {type: boolean, description: 'The holds of the run on these references get the expiry that hold_for asks for, counted from now, or none, and keep their tokens. A hold in a session is kept with that expiry when it leaves the session. `not_held` if the run lacks one. Needs level 3'}
+        where: {$ref: '#/components/schemas/Where', description: 'Asks for `any` of the resources below ref that match, or for one without `any`. Needs a rule for everything below ref, and level 3'}
+        extend: {type: boolean, description: 'Makes the holds of the run on these references expire after hold_for, counted from now. Without hold_for, it removes their expiry. They keep their tokens. A hold in a session is kept with that expiry when it leaves the session. Refused as `not_held` if the run lacks one of the holds. Needs level 3'}
     LockGrant:
       type: object
       required: [ref, mode, scope, token]
@@ -2784,7 +2784,7 @@ components:
         limit: {type: integer, minimum: 2, description: The lowest limit of the holders. Absent if none has one}
         covered_by: {type: array, maxItems: 10, items: {$ref: '#/components/schemas/NamedHold'}}
         waiting_above: {type: array, maxItems: 10, description: 'The first requests for trees above, without their blockers', items: {$ref: '#/components/schemas/Wait'}}
-        build_number: {$ref: '#/components/schemas/BuildNumber', description: The highest that was granted since the last reset}
+        build_number: {$ref: '#/components/schemas/BuildNumber', description: The highest build number granted since the last reset}
         freezes: {type: array, maxItems: 10, items: {$ref: '#/components/schemas/Freeze'}, description: 'The first freezes on the reference and above it, the highest first'}
     LockList:
       type: object
@@ -2804,7 +2804,7 @@ components:
         ref: {$ref: '#/components/schemas/Reference'}
         holders: {type: array, description: The first holds in the way, items: {$ref: '#/components/schemas/Hold'}}
         waiting: {type: integer, minimum: 0}
-        freezes: {type: array, items: {$ref: '#/components/schemas/Freeze'}, description: The first freezes in the way. The first of holders then represents the first of them}
+        freezes: {type: array, items: {$ref: '#/components/schemas/Freeze'}, description: The first freezes in the way. The first entry of `holders` then represents the first freeze}
     Queued:
       type: object
       required: [result, position, waiting, wait_left_ms, session]
@@ -2834,15 +2834,15 @@ components:
       required: [spans, complete_since, now]
       additionalProperties: false
       properties:
-        spans: {type: array, items: {$ref: '#/components/schemas/TimelineSpan'}, description: 'What has ended, the last to end first'}
-        ongoing: {type: array, items: {$ref: '#/components/schemas/TimelineSpan'}, description: 'The freezes, holds and waiting requests of this moment. Only on the first page'}
-        more_ongoing: {type: boolean, description: Some of those were left out}
+        spans: {type: array, items: {$ref: '#/components/schemas/TimelineSpan'}, description: 'The spans that have ended, most recently ended first'}
+        ongoing: {type: array, items: {$ref: '#/components/schemas/TimelineSpan'}, description: 'The current freezes, holds and waiting requests. Only on the first page'}
+        more_ongoing: {type: boolean, description: Some ongoing spans were left out}
         complete_since: {$ref: '#/components/schemas/Time', description: Everything that ended after this time was kept. A later page may have a later time}
         now: {$ref: '#/components/schemas/Time', description: The clock of the node that answers}
-        next: {type: string, description: The parameter after of the next page. Absent on the last page}
+        next: {type: string, description: Send it as `after` to get the next page. Absent on the last page}
     TimelineSpan:
       type: object
-      description: A time in which a key or a reference was held, waited for or frozen
+      description: A period in which a key or a reference was held, waited for or frozen
       required: [kind, mode, started_at, waited_ms, held_ms]
       additionalProperties: false
       properties:
@@ -2869,7 +2869,7 @@ components:
     Ending:
       type: object
       description: |
-        How a grant ended. `replaced` means that only the token ended: the run moved its hold to another session or
+        How a grant ended. `replaced` means that only the token changed: the run moved its hold to another session or
         strengthened it, and got a new token. The times are for display. scope is absent for keys.
       required: [run_id, token, mode, end, acquired_at, ended_at, held_ms]
       additionalProperties: false
@@ -2892,7 +2892,7 @@ components:
         failure: {$ref: '#/components/schemas/Failure'}
     BrokenBy:
       type: object
-      description: Who broke or lifted the hold, or promoted the request, and why. client is what the break said about its client, or the host that it came from
+      description: Who broke or lifted the hold, or promoted the request, and why. client is the client information sent with the break, or else the host that sent it
       required: [reason]
       additionalProperties: false
       properties:
@@ -3091,7 +3091,7 @@ components:
         user: {type: string}
         token: {type: string}
         addresses: {type: array, items: {type: string}}
-        ca: {type: string, description: 'The authority of the nodes'' certificates, in PEM form'}
+        ca: {type: string, description: 'The CA of the nodes'' certificates, in PEM form'}
     Confirmation:
       type: object
       required: [detail]
@@ -3116,7 +3116,7 @@ components:
           type: array
           items: {$ref: '#/components/schemas/Summary'}
           description: >-
-            The references above `prefix`, and above `search` read as a reference, whose tree is held or waited for.
+            The ancestors of `prefix`, and of `search` taken as a reference, whose tree is held or waited for.
             Only their holds and requests with the scope `tree` count
         attention: {type: array, items: {$ref: '#/components/schemas/NamedHold'}, description: 'The first 50 tree locks and kept failures among the names, the newest first'}
         freezes: {type: array, items: {$ref: '#/components/schemas/Freeze'}, description: 'The newest 50 freezes that match, or are above `prefix` or `search`'}
@@ -3161,9 +3161,9 @@ components:
         longest: {$ref: '#/components/schemas/Waiter'}
         waiter_count: {type: integer, minimum: 0}
         below: {type: integer, minimum: 0, description: 'The references in use below a tree lock, or below any reference in the order `tree`'}
-        waiting_below: {type: integer, minimum: 0, description: 'Their waiting requests, each once'}
+        waiting_below: {type: integer, minimum: 0, description: 'The requests that wait for those references, each counted once'}
         pool: {$ref: '#/components/schemas/UseCounts', description: 'The references that `pools` has merged into this one. waiter_count and longest include their requests'}
-        has_resources: {type: boolean, description: Some of them are resources}
+        has_resources: {type: boolean, description: Some of the merged references are resources}
         covered_by: {type: string, description: 'The nearest reference above with a tree lock'}
         frozen_by: {type: string, description: 'The highest reference with a freeze that covers this one'}
         awaited_tree: {type: string, description: 'The nearest reference above for whose tree a request waits'}
@@ -3226,8 +3226,8 @@ components:
       type: object
       additionalProperties: false
       properties:
-        now: {type: boolean, description: 'Grants begin at once, and not after the longest TTL'}
-        force: {type: boolean, description: Thaw even if members of another cluster have called}
+        now: {type: boolean, description: 'Grants begin at once instead of after the longest TTL'}
+        force: {type: boolean, description: Thaw even if members of another cluster have contacted this one}
     Permission:
       type: object
       required: [allowed, allow]
@@ -3283,14 +3283,14 @@ components:
       required: [id, member_id, peer_addr, client_url, suffrage, healthy, applied_lag]
       additionalProperties: false
       properties:
-        id: {type: string, description: 'The name. While a member is replaced, two have the same', example: n1}
-        member_id: {type: string, description: Differs from that of every other member there ever was, example: n1-4f2a90c1}
+        id: {type: string, description: 'The name. While a member is being replaced, two members have the same name', example: n1}
+        member_id: {type: string, description: Unique among all past and present members, example: n1-4f2a90c1}
         max_level: {type: integer, minimum: 1, description: The highest level that its build knows}
         peer_addr: {type: string, description: Where the other members reach this one. Empty if that is not known}
         client_url: {type: string}
         suffrage: {type: string, enum: [voter, nonvoter]}
         state: {$ref: '#/components/schemas/MemberState'}
-        replaceable: {type: boolean, description: The member was named for replacement}
+        replaceable: {type: boolean, description: The member is marked for replacement}
         healthy: {type: boolean, description: Whether the member answered}
         trouble: {type: string, minLength: 1, description: 'Why this node could not connect to the member when it last tried'}
         table:
@@ -3341,7 +3341,7 @@ components:
           type: string
           example: a91f03c2
         clock_offset_ms:
-          description: How far the member's clock is ahead of that of the node asked, at least. Negative if it is behind
+          description: A lower bound on how far the member's clock is ahead of that of the node asked. Negative if it is behind
           type: integer
           format: int64
         certificate: {$ref: '#/components/schemas/Validity'}
@@ -3355,7 +3355,7 @@ components:
           description: The name of the member that has found it
           type: string
         kind:
-          description: "`network` for a port of another member, `certificate`, `key`, `config` or `host` for the member's next start, `task` for work that it has stopped doing, `other_cluster` if members of another cluster call it"
+          description: "`network` for a port of another member, `certificate`, `key`, `config` or `host` for the member's next start, `task` for work that it has stopped doing, `other_cluster` if members of another cluster contact it"
           type: string
         text: {type: string}
         remedy: {type: string}
@@ -3373,10 +3373,10 @@ components:
       additionalProperties: false
       properties:
         self:
-          description: The client URL of this node. A client that has asked another URL has a proxy in between
+          description: The client URL of this node. If the client used a different URL, there is a proxy in between
           type: string
         client_urls:
-          description: Without the voters that are leaving, and those that have never answered this node
+          description: Excludes voters that are leaving or have never responded to this node
           type: array
           items: {type: string, minLength: 1}
     MemberState:
@@ -3428,7 +3428,7 @@ components:
       additionalProperties: false
       properties:
         detail: {type: string, description: What was done and what to do next}
-        key_file: {type: string, description: 'Where this node has the cluster key. Change the key: whoever has it can pose as any member'}
+        key_file: {type: string, description: 'Where this node stores the cluster key. Rotate the key: anyone who has it can pose as any member'}
     Disk:
       type: object
       description: The file system with the member's files. Absent if the member cannot find out
@@ -3455,9 +3455,9 @@ components:
         state_hash: {$ref: '#/components/schemas/StateHash'}
         level: {type: integer, minimum: 1, description: The level of behaviour that the log has reached}
         frozen: {type: boolean, description: 'The cluster is restored and not yet thawed, so it grants nothing'}
-        thawing: {type: boolean, description: Grants will begin by themselves}
+        thawing: {type: boolean, description: Grants will begin automatically}
         obstacles:
-          description: What the members found when they last tried new connections. This request has them try again
+          description: What the members found when they last tried new connections. This request makes them try again
           type: array
           items: {$ref: '#/components/schemas/Obstacle'}
         trying:
@@ -3502,7 +3502,7 @@ components:
         method: {type: string, enum: [GET, POST, DELETE], description: POST if absent}
         path: {type: string, description: With the query, example: /v1/keys/acquire}
         body: {type: object, additionalProperties: true, description: The body that the path takes}
-        cancel: {type: boolean, const: true, description: Give up the answer to the request with this id if it waits for a lock. The request stays queued}
+        cancel: {type: boolean, const: true, description: Tells the node not to send the final response to the waiting request with this id. The request stays queued}
     StreamMessage:
       type: object
       description: 'One entry of a message from a node: an answer if it has an id'
@@ -3555,7 +3555,7 @@ components:
         - {if: {properties: {code: {const: deadlock}}}, then: {required: [result], properties: {result: {const: deadlock}}}, else: {not: {required: [cycle]}}}
         - {if: {properties: {code: {const: limit_mismatch}}}, else: {not: {required: [limit]}}}
       properties:
-        user: {type: string, description: 'The caller, if the request is forbidden to that user. Every node would then say the same'}
+        user: {type: string, description: 'The caller, if the request is forbidden to that user. Every node would then refuse it'}
         hidden: {$ref: '#/components/schemas/Hidden'}
         type: {type: string, pattern: '^urn:lockd:problem:[a-z_]+$'}
         title: {type: string, minLength: 1}
@@ -3571,18 +3571,18 @@ components:
         waiting: {type: integer, minimum: 0}
         conflicts: {type: array, description: The references that the acquire did not get. The list ends with the tenth hold in the way, items: {$ref: '#/components/schemas/Conflict'}}
         waited_ms: {$ref: '#/components/schemas/Milliseconds'}
-        withdrawn: {type: boolean, description: 'The request left the queue because its names were released or an operator removed it, or it was granted and lost before the node could tell'}
+        withdrawn: {type: boolean, description: 'The request left the queue because its names were released or an operator removed it, or it was granted and lost before the node could report the grant'}
         removed: {type: boolean, description: 'An operator has withdrawn the request. Do not queue again'}
         repeated: {type: boolean, description: 'An earlier copy of the command was refused. The answer names what is in the way now, which may be nothing'}
         attempting_run_id: {$ref: '#/components/schemas/RunId'}
         refs: {type: array, items: {$ref: '#/components/schemas/Reference'}}
-        cycle: {type: array, items: {$ref: '#/components/schemas/RunId'}, description: Each run waits for the next. A repeated command is answered without it if the runs no longer wait for each other.}
+        cycle: {type: array, items: {$ref: '#/components/schemas/RunId'}, description: Each run waits for the next. Absent for a repeated command if the runs no longer wait for each other.}
         limit: {type: integer, minimum: 1, description: 'The limit with which the run holds the name. Absent if it shares a reference without one'}
-        values: {type: object, additionalProperties: {type: array, items: {type: string}}, description: 'For no_match, the first values that exist of the labels in the conditions, or of all labels if none has those'}
+        values: {type: object, additionalProperties: {type: array, items: {type: string}}, description: 'For no_match, the first existing values of each label in the conditions, or of all labels if no resource has those labels'}
         level: {type: integer, minimum: 2, description: 'For invalid_request, the level that the request needs, if the cluster has not reached it'}
         field: {type: string, description: 'The field that needs that level. Absent if the whole operation does'}
         freezes: {type: array, items: {$ref: '#/components/schemas/Freeze'}, description: 'For several_freezes, the freezes on the reference'}
         superseded_by: {$ref: '#/components/schemas/RunId', description: The run of the newer request}
-        build_number: {$ref: '#/components/schemas/BuildNumber', description: That of the superseded request}
+        build_number: {$ref: '#/components/schemas/BuildNumber', description: The build number of the superseded request}
         ref: {type: string, description: The reference that was granted with a higher build number}
-        superseded_by_build: {$ref: '#/components/schemas/BuildNumber', description: 'That of the newer request or, without superseded_by, the highest that was granted'}
+        superseded_by_build: {$ref: '#/components/schemas/BuildNumber', description: 'The build number of the newer request or, without superseded_by, the highest that was granted'}
