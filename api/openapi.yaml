@@ -5,18 +5,18 @@ info:
   description: |
     A lock service for a handful of machines. Any node accepts any request; followers forward it to the leader.
 
-    Durations in requests are Go duration strings ("250ms", "1m30s"). Durations in answers are integers whose names end
+    Durations in requests are Go duration strings ("250ms", "1m30s"). Durations in responses are integers whose names end
     in `_ms`. Times are in RFC 3339 and UTC.
 
     Requests are strict: an unknown field, a wrong type or a bad value is `400 invalid_request`, and the detail names the
-    field. Later versions may add fields to answers, so ignore fields that you do not know.
+    field. Later versions may add fields to responses, so ignore fields that you do not know.
 
-    Every answer has the headers Lockd-Node, Lockd-Index and Lockd-Request-Id, and Lockd-Leader if the node knows a
-    leader. A client may choose the request id. Answers with status 429 and 503 have Retry-After. A header of more than 32 KiB,
+    Every response has the headers Lockd-Node, Lockd-Index and Lockd-Request-Id, and Lockd-Leader if the node knows a
+    leader. A client may choose the request id. Responses with status 429 and 503 have Retry-After. A header of more than 32 KiB,
     with cookies and tokens, is `431 header_too_large`.
 
-    If the cluster requires authentication, send a user's API token; lists show what that user may read. Otherwise the cluster listens on
-    loopback only, and needs no token. See rule 16 in docs/RULES.md.
+    If the cluster requires authentication, send a user's API token; lists show what that user may read. Otherwise the
+    cluster listens on loopback only, and needs no token. See rule 16 in docs/RULES.md.
 security: [{bearer: []}, {basic: []}, {}]
 servers:
   - url: http://127.0.0.1:7410
@@ -38,10 +38,10 @@ paths:
       operationId: acquireKey
       summary: Acquire a key
       description: |
-        With `wait`, a request that cannot be granted joins the queue. The answer comes when the request is granted or the
-        wait times out. If neither happens within `poll`, the answer is 202: send the same body again to keep waiting.
+        With `wait`, a request that cannot be granted joins the queue. The response comes when the request is granted or the
+        wait times out. If neither happens within `poll`, the response is 202: send the same body again to keep waiting.
 
-        If the answer is lost, send the same body again, to any node: the run gets the lock that it may already have. With `ttl`,
+        If the response is lost, send the same body again, to any node: the run gets the lock that it may already have. With `ttl`,
         count the lease from before you sent the request, and keep the session alive. docs/HTTP.md has complete programs.
       requestBody:
         required: true
@@ -81,7 +81,7 @@ paths:
       operationId: releaseKey
       summary: Release a key, or withdraw a waiting request for it
       description: |
-        If the answer is lost, send the same body again, to any node. `not_held` then means that the first request was applied, or
+        If the response is lost, send the same body again, to any node. `not_held` then means that the first request was applied, or
         that the lock was lost before. Include the fencing token if the run may have acquired the lock again since.
       requestBody:
         required: true
@@ -191,9 +191,9 @@ paths:
       operationId: acquireLocks
       summary: Acquire references, all or none, or any N of a pool
       description: |
-        Send either `ref` with `mode` and `scope`, or `refs`. `wait`, `poll`, `ttl` and lost answers work as for keys.
+        Send either `ref` with `mode` and `scope`, or `refs`. `wait`, `poll`, `ttl` and lost responses work as for keys.
 
-        With `any`, the references are a pool, and `locks` in the answer lists those that were granted.
+        With `any`, the references are a pool, and `locks` in the response lists those that were granted.
       requestBody:
         required: true
         content:
@@ -228,7 +228,7 @@ paths:
       operationId: releaseLocks
       summary: Release references, all or none
       description: |
-        If the answer is lost, send the same body again, to any node. `not_held` then means that the first request was applied, or
+        If the response is lost, send the same body again, to any node. `not_held` then means that the first request was applied, or
         that the lock was lost before. Include the fencing token if the run may have acquired the lock again since.
       requestBody:
         required: true
@@ -639,8 +639,8 @@ paths:
       operationId: terraformUnlock
       summary: Unlock a reference for Terraform's http backend
       description: |
-        The method UNLOCK, which is the backend's default, means the same. A repeated unlock is answered with 200 and changes
-        nothing, even if another run holds the reference by then. The answer is 409 if the lock was broken or lifted, or if the
+        The method UNLOCK, which is the backend's default, means the same. A repeated unlock returns 200 and changes
+        nothing, even if another run holds the reference by then. The response is 409 if the lock was broken or lifted, or if the
         reference is locked and `ID` has not held it.
 
         A body without `Operation` comes from `force-unlock`. It also breaks the lock that Terraform took with this `ID` as
@@ -675,7 +675,7 @@ paths:
       summary: Take a reboot slot, for Zincati and other FleetLock clients
       description: |
         The slot is a persistent hold on REF/`group`, and its run is `id`. The request never waits: without a free slot,
-        the answer is 409. A machine that holds a slot gets 200 again, whatever the limit is now. A limit above 1 needs level 2.
+        the response is 409. A machine that holds a slot gets 200 again, whatever the limit is now. A limit above 1 needs level 2.
       parameters:
         - $ref: '#/components/parameters/FleetLockBase'
         - $ref: '#/components/parameters/FleetLockProtocol'
@@ -705,7 +705,7 @@ paths:
       operationId: fleetLockSteadyState
       summary: Release a reboot slot, for Zincati and other FleetLock clients
       description: |
-        The answer is 200 even if the machine holds no slot. The limit need not match the one used to take the slot.
+        The response is 200 even if the machine holds no slot. The limit need not match the one used to take the slot.
       parameters:
         - $ref: '#/components/parameters/FleetLockBase'
         - $ref: '#/components/parameters/FleetLockProtocol'
@@ -848,7 +848,7 @@ paths:
             schema: {$ref: '#/components/schemas/Check'}
       responses:
         "200":
-          description: The answer.
+          description: The result.
           headers: *headers
           content:
             application/json:
@@ -1031,7 +1031,7 @@ paths:
       summary: Renew a session
       description: |
         Send a keepalive every third of the TTL; if it fails, try the next node at once. Count the lease from before you sent the
-        last keepalive that was answered with 200, on a monotonic clock, and stop your work before the lease expires.
+        last keepalive that returned 200, on a monotonic clock, and stop your work before the lease expires.
         `session_not_found` means that all locks of the session are lost.
       parameters:
         - $ref: '#/components/parameters/SessionPath'
@@ -1156,7 +1156,7 @@ paths:
         - {name: ref, in: query, schema: {type: string}}
       responses:
         "200":
-          description: The answer.
+          description: The result.
           headers: *headers
           content:
             application/json:
@@ -1340,7 +1340,7 @@ paths:
       summary: Say where clients reach the voters
       description: >-
         It is cheap enough for each client to ask every few seconds. A new voter appears at once, and a
-        new address within 5 s. A node that knows no leader answers 503, because its list may be old.
+        new address within 5 s. A node that knows no leader returns 503, because its list may be old.
       responses:
         "200":
           description: The voters known to this node.
@@ -1378,9 +1378,9 @@ paths:
       operationId: transferLeadership
       summary: Transfer leadership to another node
       description: >-
-        Only a voter that has caught up can become the leader; for another member the answer is 503.
+        Only a voter that has caught up can become the leader; for another member the response is 503.
         A new leader first serves for a second. Sessions, waits and lock delays continue from where they were.
-        The answer is 503 if a member other than `to` wins the election. Without `to`, it is 503 if the former leader wins.
+        The response is 503 if a member other than `to` wins the election. Without `to`, it is 503 if the former leader wins.
       requestBody:
         required: false
         content:
@@ -1913,8 +1913,8 @@ paths:
       operationId: live
       summary: Report whether the node works or needs a restart
       description: >-
-        The answer comes at once. It is 500 if the node has hung for about ten seconds for a reason other than
-        its disk: only a restart helps then. A node without a leader answers 200, and so does a node whose
+        The response comes at once. It is 500 if the node has hung for about ten seconds for a reason other than
+        its disk: only a restart helps then. A node without a leader returns 200, and so does a node whose
         disk has stalled. Use this path for a liveness probe.
       responses:
         "200":
@@ -1932,11 +1932,11 @@ paths:
       operationId: ready
       summary: Report whether the node can serve and acknowledge the next log entry
       description: >-
-        The node makes a linearizable read. The answer is 503 if that fails, if the node is still catching
+        The node makes a linearizable read. The response is 503 if that fails, if the node is still catching
         up, or if its disk has stalled; `detail` says which. Wait for 200 before you stop another node.
 
 
-        While all disks are stalled, all nodes answer 503, although keepalives and reads still work. A load
+        While all disks are stalled, all nodes return 503, although keepalives and reads still work. A load
         balancer must keep sending requests then, or holders lose their locks. If it cannot, have it check
         `/leader`.
       responses:
@@ -1956,7 +1956,7 @@ paths:
       security: []
       operationId: isLeader
       summary: Answer 200 on the leader only, for load balancers
-      description: The leader keeps answering 200 while all disks are stalled.
+      description: The leader keeps returning 200 while all disks are stalled.
       responses:
         "200":
           description: This node is the leader.
@@ -1989,7 +1989,7 @@ components:
     bearer: {type: http, scheme: bearer}
     basic: {type: http, scheme: basic, description: The token is the password. The user name is ignored}
   headers:
-    Node: {description: The name of the node that answered, required: true, schema: {type: string, minLength: 1}}
+    Node: {description: The name of the node that responded, required: true, schema: {type: string, minLength: 1}}
     Index: {description: The log index that the response reflects, required: true, schema: {type: integer, format: int64, minimum: 0}}
     RequestId: {description: The id of the request, required: true, schema: {type: string, minLength: 1, maxLength: 64}}
     Leader: {description: The client URL of the leader, schema: {type: string}}
@@ -2228,8 +2228,8 @@ components:
     Mode: {type: string, enum: [exclusive, shared], description: 'The default for an acquire is exclusive, unless it has a limit above 1'}
     Scope: {type: string, enum: [node, tree], description: 'The default for an acquire is `node`, which locks the reference alone'}
     Seq: {type: integer, format: int64, minimum: 1, description: 'The number of this command in its session, from 1. The cluster applies a command once, however often you send it'}
-    Acked: {type: integer, format: int64, minimum: 0, description: You have seen the answers to all seqs up to this one}
-    Done: {type: array, maxItems: 4096, items: {type: integer, format: int64, minimum: 1}, description: Later seqs whose answers you have seen}
+    Acked: {type: integer, format: int64, minimum: 0, description: You have seen the responses to all seqs up to this one}
+    Done: {type: array, maxItems: 4096, items: {type: integer, format: int64, minimum: 1}, description: Later seqs whose responses you have seen}
     Slot: {type: integer, minimum: 0, description: The lowest number that no other holder of the name had. It is below the limit}
     Reason: {type: string, maxLength: 512}
     Empty: {type: object, additionalProperties: false}
@@ -2531,7 +2531,7 @@ components:
       type: object
       description: |
         Send `session`, or `ttl` to open a session for this acquire alone, but not both. `wait` needs one of them. `poll` limits
-        how long the server holds back one answer, 25s if absent. ttl is from 1s to 24h, wait at most 8784h (24h below level 5), poll at most 1h.
+        how long the server holds back one response, 25s if absent. ttl is from 1s to 24h, wait at most 8784h (24h below level 5), poll at most 1h.
       required: [run_id]
       allOf: [{$ref: '#/components/schemas/OnceFields'}]
       not: {anyOf: [{required: [ttl, session]}, {required: [ttl, seq]}]}
@@ -2543,7 +2543,7 @@ components:
         open: {$ref: '#/components/schemas/SessionOpen', description: 'Opens the session first, if it is only reserved. Needs session, seq and level 3'}
         latest: {type: boolean, description: 'Once queued or granted, the request cancels your older waiting request with latest for the same names, which gets `superseded`. Needs wait, session and seq'}
         min_hold: {$ref: '#/components/schemas/Duration', description: 'At most 24h. If the hold ends within this time of its first grant, what it held exclusively, or its slot, stays blocked for every run for the remaining time'}
-        poll: {$ref: '#/components/schemas/Duration', description: 'After this time the answer is 202. Send the same body again, to any node, to keep your place. Stay below the timeouts of proxies'}
+        poll: {$ref: '#/components/schemas/Duration', description: 'After this time the response is 202. Send the same body again, to any node, to keep your place. Stay below the timeouts of proxies'}
         reason: {$ref: '#/components/schemas/Reason'}
     KeyAcquire:
       type: object
@@ -2838,7 +2838,7 @@ components:
         ongoing: {type: array, items: {$ref: '#/components/schemas/TimelineSpan'}, description: 'The current freezes, holds and waiting requests. Only on the first page'}
         more_ongoing: {type: boolean, description: Some ongoing spans were left out}
         complete_since: {$ref: '#/components/schemas/Time', description: Everything that ended after this time was kept. A later page may have a later time}
-        now: {$ref: '#/components/schemas/Time', description: The clock of the node that answers}
+        now: {$ref: '#/components/schemas/Time', description: The clock of the node that responds}
         next: {type: string, description: Send it as `after` to get the next page. Absent on the last page}
     TimelineSpan:
       type: object
@@ -3291,7 +3291,7 @@ components:
         suffrage: {type: string, enum: [voter, nonvoter]}
         state: {$ref: '#/components/schemas/MemberState'}
         replaceable: {type: boolean, description: The member is marked for replacement}
-        healthy: {type: boolean, description: Whether the member answered}
+        healthy: {type: boolean, description: Whether the member responded}
         trouble: {type: string, minLength: 1, description: 'Why this node could not connect to the member when it last tried'}
         table:
           description: How the member's lock table compares with that of the node asked. Absent for that node and before the first comparison
@@ -3299,7 +3299,7 @@ components:
           enum: [agrees, differs]
         applied_lag: {type: integer, format: int64, minimum: 0}
         role:
-          description: This and the fields below are absent if the member did not answer
+          description: This and the fields below are absent if the member did not respond
           type: string
           enum: [leader, follower, candidate, shutdown]
         term: {type: integer, format: int64, minimum: 0}
@@ -3505,12 +3505,12 @@ components:
         cancel: {type: boolean, const: true, description: Tells the node not to send the final response to the waiting request with this id. The request stays queued}
     StreamMessage:
       type: object
-      description: 'One entry of a message from a node: an answer if it has an id'
+      description: 'One entry of a message from a node: a response if it has an id'
       additionalProperties: false
       allOf: [{oneOf: [{required: [id, status, index, body]}, {required: [hello]}, {required: [leader]}, {required: [lost]}]}]
       properties:
         id: {type: integer, format: int64, minimum: 1, maximum: 9007199254740991}
-        status: {type: integer, description: 'The HTTP status. After 202, another answer follows'}
+        status: {type: integer, description: 'The HTTP status. After 202, another response follows'}
         index: {type: integer, format: int64, minimum: 0}
         body: {type: object, additionalProperties: true}
         retry_after_ms: {type: integer, format: int64, minimum: 1}
@@ -3532,7 +3532,7 @@ components:
             event: {$ref: '#/components/schemas/Event'}
     Problem:
       type: object
-      description: Every error answer (RFC 9457)
+      description: Every error response (RFC 9457)
       required: [type, title, status, detail, code, retryable, applied]
       additionalProperties: false
       allOf:
@@ -3573,7 +3573,7 @@ components:
         waited_ms: {$ref: '#/components/schemas/Milliseconds'}
         withdrawn: {type: boolean, description: 'The request left the queue because its names were released or an operator removed it, or it was granted and lost before the node could report the grant'}
         removed: {type: boolean, description: 'An operator has withdrawn the request. Do not queue again'}
-        repeated: {type: boolean, description: 'An earlier copy of the command was refused. The answer names what is in the way now, which may be nothing'}
+        repeated: {type: boolean, description: 'An earlier copy of the command was refused. The response names what is in the way now, which may be nothing'}
         attempting_run_id: {$ref: '#/components/schemas/RunId'}
         refs: {type: array, items: {$ref: '#/components/schemas/Reference'}}
         cycle: {type: array, items: {$ref: '#/components/schemas/RunId'}, description: Each run waits for the next. Absent for a repeated command if the runs no longer wait for each other.}
