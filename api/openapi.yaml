@@ -24,7 +24,7 @@ tags:
   - {name: keys, description: Concurrency keys}
   - {name: locks, description: References with modes and scopes}
   - {name: runs, description: What a run holds and waits for}
-  - {name: sessions, description: Leases that end when their client stops renewing them}
+  - {name: sessions, description: Leases that expire when their client stops renewing them}
   - {name: users, description: 'Who may do what. All but GET /v1/access and GET /v1/can are for admins'}
   - {name: cluster, description: Nodes and their health}
   - {name: members, description: 'Who belongs to the cluster. These paths work only through the Unix socket of a node'}
@@ -1337,7 +1337,7 @@ paths:
     get:
       tags: [cluster]
       operationId: voters
-      summary: Say where clients reach the voters
+      summary: List the voters' client URLs
       description: >-
         It is cheap enough for each client to ask every few seconds. A new voter appears at once, and a
         new address within 5 s. A node that knows no leader returns 503, because its list may be old.
@@ -1358,7 +1358,7 @@ paths:
     get:
       tags: [cluster]
       operationId: leader
-      summary: Name the leader
+      summary: Show which node is the leader
       responses:
         "200":
           description: The leader known to this node.
@@ -1529,7 +1529,7 @@ paths:
     post:
       tags: [members]
       operationId: restart
-      summary: Have this node stop and execute its program again
+      summary: Restart this node
       description: >-
         The node does not check whether the others can continue without it. `lockd restart` does.
       requestBody:
@@ -1574,7 +1574,7 @@ paths:
     post:
       tags: [members]
       operationId: inviteMember
-      summary: Make a command with which a new machine joins
+      summary: Create a join command for a new machine
       description: The node stores nothing. The command works once, for an hour
       requestBody:
         required: true
@@ -1628,7 +1628,7 @@ paths:
     post:
       tags: [members]
       operationId: replaceMember
-      summary: Make a command with which a new machine joins in place of a member
+      summary: Create a join command for a machine that replaces a member
       description: The member stays until the new machine has joined
       requestBody:
         required: true
@@ -1955,7 +1955,7 @@ paths:
       tags: [cluster]
       security: []
       operationId: isLeader
-      summary: Answer 200 on the leader only, for load balancers
+      summary: Return 200 on the leader only, for load balancers
       description: The leader keeps returning 200 while all disks are stalled.
       responses:
         "200":
@@ -2498,7 +2498,7 @@ components:
         where: {$ref: '#/components/schemas/Where'}
         ref: {type: string, description: Only in waiting_above and in a list of resources}
         limit: {type: integer, minimum: 1}
-        open: {$ref: '#/components/schemas/SessionOpen', description: 'Opens the session first, if it is only reserved. Needs session, seq and level 3'}
+        open: {$ref: '#/components/schemas/SessionOpen', description: Never present. It is listed so that generated clients keep the field}
         latest: {type: boolean}
         hidden: {$ref: '#/components/schemas/Hidden'}
         blocked_by_users: {type: array, items: {type: string}, description: 'The user of each run in blocked_by. Absent if all are nobody'}

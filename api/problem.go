@@ -23,10 +23,10 @@ const (
 	CodeSessionNotFound Code = "session_not_found"
 	// CodeNotFound: The API has no such path, a stream does not carry it, or the leader is too old for it.
 	CodeNotFound Code = "not_found"
-	// CodeMethodNotAllowed: The path takes another method. The header Allow lists them.
+	// CodeMethodNotAllowed: The path does not support this method. The Allow header lists those that it does.
 	CodeMethodNotAllowed Code = "method_not_allowed"
-	// CodeOccupied: Another run holds the lock or waits ahead, or the name is blocked by a freeze, a lock delay
-	// or min_hold. Try later, or send wait to join the queue.
+	// CodeOccupied: Another run holds the lock or is ahead in the queue, or the name is blocked by a freeze,
+	// a lock delay or min_hold. Try later, or send wait to join the queue.
 	CodeOccupied Code = "occupied"
 	// CodeNotHeld: The run does not hold the name, or holds it with another fencing token. If it did
 	// before, it has lost the lock.
@@ -34,27 +34,27 @@ const (
 	// CodeDeadlock: Waiting would close a cycle of runs that wait for each other. Release what the run
 	// holds and try again.
 	CodeDeadlock Code = "deadlock"
-	// CodeAlreadyWaiting: The run already waits for something else. A run has one waiting request at a
-	// time.
+	// CodeAlreadyWaiting: The run is already waiting for something else. A run has one waiting request
+	// at a time.
 	CodeAlreadyWaiting Code = "already_waiting"
 	// CodeLimitMismatch: The run already holds the name with a higher limit, or shares it without one.
 	// Release it before you ask for a lower one.
 	CodeLimitMismatch Code = "limit_mismatch"
 	// CodeSuperseded: A newer request or a higher build number has taken the place of this one. Skip the work.
 	CodeSuperseded Code = "superseded"
-	// CodeNoMatch: Too few resources meet the conditions. The answer lists values that exist.
+	// CodeNoMatch: Too few resources meet the conditions. The response lists the existing label values.
 	CodeNoMatch Code = "no_match"
-	// CodeTooManyResources: The cluster stores as many resources as it can. Remove some.
+	// CodeTooManyResources: The cluster has reached its limit of resources. Remove some.
 	CodeTooManyResources Code = "too_many_resources"
-	// CodeSeveralFreezes: Several freezes stand on the reference, and the answer lists them. Send the id of one,
-	// or all.
+	// CodeSeveralFreezes: Several freezes are in effect on the reference, and the response lists them. Send
+	// the id of one, or all.
 	CodeSeveralFreezes Code = "several_freezes"
-	// CodeTooManyFreezes: The reference, the user or the cluster has as many freezes as it may. Remove some.
+	// CodeTooManyFreezes: The reference, the user or the cluster has reached its limit of freezes. Remove some.
 	CodeTooManyFreezes Code = "too_many_freezes"
 	// CodeTooManyBuildNumbers: The user or the cluster has too many references with a build number. Reset some.
 	CodeTooManyBuildNumbers Code = "too_many_build_numbers"
-	// CodeStaleRequest: The client has acknowledged the answer to this seq, so the cluster has forgotten
-	// that answer. Use a new number.
+	// CodeStaleRequest: The client has acknowledged the response to this seq, so the cluster has forgotten
+	// it. Use a new number.
 	CodeStaleRequest Code = "stale_request"
 	// CodeSeqReused: Another command of the session had this seq. Use a new number for each command.
 	CodeSeqReused Code = "seq_reused"
@@ -67,8 +67,8 @@ const (
 	// CodeUpgradeRefused: The upgrade cannot be finished yet, or the node cannot restart itself. The
 	// detail says why.
 	CodeUpgradeRefused Code = "upgrade_refused"
-	// CodeThawRefused: Members of another cluster have called since the restore, so both clusters might grant
-	// the same locks. Stop them for good, then send force.
+	// CodeThawRefused: Members of another cluster have contacted this one since the restore, so both might grant
+	// the same locks. Stop them permanently, then send force.
 	CodeThawRefused Code = "thaw_refused"
 	// CodeUserNotFound: No user has this name.
 	CodeUserNotFound Code = "user_not_found"
@@ -81,15 +81,15 @@ const (
 	CodeUnsupportedMediaType Code = "unsupported_media_type"
 	// CodeHeaderTooLarge: The headers, with cookies and tokens, are larger than 32 KiB.
 	CodeHeaderTooLarge Code = "header_too_large"
-	// CodeUpgradeRequired: The path takes only a WebSocket over HTTP/1.1.
+	// CodeUpgradeRequired: The path requires a WebSocket over HTTP/1.1.
 	CodeUpgradeRequired Code = "upgrade_required"
 	// CodeOverloaded: A limit of the cluster or of this client is reached, a node is short of memory, or
 	// the nodes' lock tables differ. Try again after Retry-After.
 	CodeOverloaded Code = "overloaded"
 	// CodeInternal: The node failed to handle the request, or it hangs. See the detail and the node's log.
 	CodeInternal Code = "internal"
-	// CodeNoLeader: No leader answered, the leader cannot commit because disks stand still, the node has not
-	// caught up since it started, or it was restored while its old cluster may be running. Try again, at another node.
+	// CodeNoLeader: No leader answered, the leader cannot commit because disks have stalled, the node has not
+	// caught up since it started, or it was restored while its old cluster may be running. Try another node.
 	CodeNoLeader Code = "no_leader"
 	// CodeOutcomeUnknown: The command may have been applied, or may still be. With session and seq, send
 	// it again. Otherwise read the state of the lock.
@@ -125,7 +125,7 @@ var codes = map[Code]codeFacts{
 	CodeSessionNotFound:      {404, "No such session", false, AppliedNo},
 	CodeUserNotFound:         {404, "No such user", false, AppliedNo},
 	CodeNotFound:             {404, "No such path", false, AppliedNo},
-	CodeMethodNotAllowed:     {405, "The path does not take this method", false, AppliedNo},
+	CodeMethodNotAllowed:     {405, "The path does not support this method", false, AppliedNo},
 	CodeOccupied:             {409, "Held by another run", true, AppliedNo},
 	CodeNotHeld:              {409, "Not held by this run", false, AppliedNo},
 	CodeDeadlock:             {409, "Waiting would close a cycle", false, AppliedNo},
@@ -139,14 +139,14 @@ var codes = map[Code]codeFacts{
 	CodeTooManyBuildNumbers:  {409, "Too many references have a build number", false, AppliedNo},
 	CodeStaleRequest:         {409, "The answer to this seq was acknowledged", false, AppliedNo},
 	CodeSeqReused:            {409, "The seq was used with another body", false, AppliedNo},
-	CodeMembersRefused:       {409, "The members cannot change like this", false, AppliedNo},
-	CodeUsersRefused:         {409, "The users cannot change like this", false, AppliedNo},
+	CodeMembersRefused:       {409, "This change of members is not allowed", false, AppliedNo},
+	CodeUsersRefused:         {409, "This change of users is not allowed", false, AppliedNo},
 	CodeUpgradeRefused:       {409, "The upgrade cannot continue", false, AppliedNo},
 	CodeThawRefused:          {409, "The old cluster may still be running", false, AppliedNo},
-	CodeTooOld:               {410, "The events asked for are gone", false, AppliedNo},
+	CodeTooOld:               {410, "The requested events are no longer available", false, AppliedNo},
 	CodeTooLarge:             {413, "The body is too large", false, AppliedNo},
 	CodeUnsupportedMediaType: {415, "The body is not JSON", false, AppliedNo},
-	CodeUpgradeRequired:      {426, "The path takes a WebSocket only", false, AppliedNo},
+	CodeUpgradeRequired:      {426, "The path requires a WebSocket", false, AppliedNo},
 	CodeOverloaded:           {429, "A queue or quota is full", true, AppliedNo},
 	CodeHeaderTooLarge:       {431, "The header is too large", false, AppliedNo},
 	CodeInternal:             {500, "The node failed to answer", false, AppliedUnknown},

@@ -23,7 +23,7 @@ func readCredentials(source string) (*api.Credentials, error) {
 		var err error
 		if text, err = wire.ReadFile(source); err != nil {
 			if strings.Contains(source, usertoken.Prefix) || len(source) > maxNameBytes {
-				err = errors.New("this is neither a file that can be read nor the content of one; " + advice)
+				err = errors.New("this is neither a readable file nor the content of one; " + advice)
 			}
 			return nil, fmt.Errorf("credentials: %w", err)
 		}

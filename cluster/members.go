@@ -133,6 +133,6 @@ func (n *Node) RemovalAdvice(id string) string {
 	if m, known := registry.Lookup(id); !known || !m.Removed || n.replica.IsMember(raft.ServerID(id)) {
 		return ""
 	}
-	return fmt.Sprintf("%s is not needed any more, and an id joins once; "+
+	return fmt.Sprintf("%s is no longer needed, and an id can join only once; "+
 		"to use this machine again, run `lockd set-aside` on it, then %s", id, registry.HowToJoin(memberid.Name(id)))
 }

@@ -198,7 +198,7 @@ func (g *Gauges) collectObstacles(to collection) {
 		}
 	}
 	if g.Outsiders != nil {
-		to.gauge("lockd_other_cluster_callers", float64(g.Outsiders()), "Members of another cluster that take this "+
-			"node for one of theirs. Worry above 0: two clusters may grant the same locks.")
+		to.gauge("lockd_other_cluster_callers", float64(g.Outsiders()), "Members of another cluster that treat this "+
+			"node as one of theirs. Worry above 0: two clusters may grant the same locks.")
 	}
 }

@@ -12,7 +12,7 @@ if grep -qs /usr/local/bin/lockd $unit; then
 		rm $unit
 		systemctl daemon-reload
 		[ "$enabled" != enabled ] || systemctl --quiet enable lockd.service
-		echo "The package's unit applies now. If the node runs, switch to its program with 'sudo lockd restart'."
+		echo "The package's unit applies now. If the node is running, switch to its program with 'sudo lockd restart'."
 	else
 		systemctl disable --now lockd.service
 		rm $unit

@@ -16,7 +16,7 @@ var (
 	// ErrLeadershipLost: the term ended before its leadership was confirmed.
 	ErrLeadershipLost = errors.New("leadership lost")
 	// ErrOverloaded: too many calls wait already.
-	ErrOverloaded = errors.New("too many reads wait for a confirmation")
+	ErrOverloaded = errors.New("too many reads are waiting for a confirmation")
 )
 
 // Config is what a Confirmer needs. All fields are required.

@@ -101,7 +101,7 @@ func (a *app) breakHold(ctx context.Context, c *cli.Context, cluster *client.Cli
 // confirmBreak asks the user to type the name.
 func (a *app) confirmBreak(ctx context.Context, n *locks.Entry, reason string) error {
 	if len(n.Holders) > 1 || !a.line.CanAsk() {
-		text := "there is no terminal on which you could confirm: choose the hold by its token:"
+		text := "there is no terminal to ask for confirmation: choose the hold by its token:"
 		if len(n.Holders) > 1 {
 			text = fmt.Sprintf("%s has %d holders: choose one by its token:", n.Name, len(n.Holders))
 		}

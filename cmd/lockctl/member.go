@@ -79,7 +79,7 @@ func (a *app) listMembersOfStatus(ctx context.Context, r *request) error {
 
 func (a *app) memberInvite() *cli.Command {
 	return a.localCommand(&cli.Command{
-		Name: "invite", Usage: "print the command with which a new machine joins", ArgsUsage: "NAME",
+		Name: "invite", Usage: "print a join command for a new machine", ArgsUsage: "NAME",
 		Description: `Run the command on the new machine within an hour. It works once, and whoever has it can
 join. The machine first follows the others, and votes when there are 3 or 5 of them.
 
@@ -95,7 +95,7 @@ join. The machine first follows the others, and votes when there are 3 or 5 of t
 
 func (a *app) memberReplace() *cli.Command {
 	return a.localCommand(&cli.Command{
-		Name: "replace", Usage: "print the command with which a new machine joins in place of a member", ArgsUsage: "NAME",
+		Name: "replace", Usage: "print a join command for a machine that replaces a member", ArgsUsage: "NAME",
 		Description: `Use it for a machine that is lost or being retired, and for one whose data directory is empty or
 damaged. The member stays until the new machine has joined.
 

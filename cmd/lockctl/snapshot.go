@@ -40,7 +40,7 @@ disk. "lockd init --from FILE" restores it.
 			ctx, cancel := withTimeout(r.Context.Context, r.Context, 0) // the time to save does not count
 			defer cancel()
 			if _, err := r.cluster.SnapshotSaved(ctx); err != nil {
-				a.out.Say("the backup is saved, but monitoring does not know: %v", err)
+				a.out.Say("the backup is saved, but could not be recorded for monitoring: %v", err)
 			}
 			return a.out.Print(info, backupTable(info))
 		}),
@@ -131,7 +131,7 @@ the sessions from before. Grants begin when the longest of their TTLs has expire
   sudo lockctl thaw`,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "now", Usage: "grant at once, because you know that no client still relies on a lease"},
-			&cli.BoolFlag{Name: "force", Usage: "thaw even if members of another cluster have called"},
+			&cli.BoolFlag{Name: "force", Usage: "thaw even if another cluster's members have contacted this one"},
 		},
 		Action: a.request(0, 1, func(ctx context.Context, r *request) error {
 			if len(r.args) > 0 {
@@ -223,7 +223,7 @@ func checkThawForOldNodes(ctx context.Context, cluster *client.Client) error {
 
 func (a *app) upgradeFinish() *cli.Command {
 	return &cli.Command{
-		Name: "finish", Usage: "switch on the behaviour of the build that all nodes run",
+		Name: "finish", Usage: "enable the new behaviour once all nodes are upgraded",
 		Description: `Until then the nodes behave as the old build did, and you can go back to it. Afterwards the old
 build no longer starts.
 

@@ -284,14 +284,14 @@ func (a *app) accessClose() *cli.Command {
 		Flags: []cli.Flag{&cli.BoolFlag{Name: "yes", Usage: "do not ask"}},
 		Action: a.request(0, 0, func(ctx context.Context, r *request) error {
 			if got, err := r.cluster.Access(ctx); err != nil || got.Closed {
-				return a.printChange(&api.Done{Detail: "the cluster is closed already"}, err)
+				return a.printChange(&api.Done{Detail: "the cluster already requires authentication"}, err)
 			}
 			if err := a.showWhatCloses(ctx, r); err != nil {
 				return err
 			}
 			if !r.Bool("yes") {
 				if !a.line.CanAsk() {
-					return exit.Usagef("there is no terminal on which you could confirm: add --yes")
+					return exit.Usagef("there is no terminal to ask for confirmation: add --yes")
 				}
 				err := a.line.Confirm(r.Context.Context, "yes", "close the cluster", "nothing was changed")
 				if err != nil {

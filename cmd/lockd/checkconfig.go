@@ -29,7 +29,7 @@ func (p *program) checkConfigCommand() *cli.Command {
 		Usage: "check the settings and the files that they name; start nothing and write nothing",
 		Description: "check-config reads the same flags, variables and file as lockd, " +
 			"and may run while the node does. " +
-			"The exit code is 64 for a mistake in the settings, and 1 if the data directory forbids a start.",
+			"The exit code is 64 for a mistake in the settings, and 1 if the data directory prevents a start.",
 		Flags: loader.Flags(), OnUsageError: onUsageError,
 		Action: func(c *cli.Context) error {
 			settings, err := loader.Load(c, p.env)

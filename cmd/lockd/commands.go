@@ -30,8 +30,8 @@ const description = `Without flags, lockd reads its settings from /etc/lockd/loc
 keeps its files in ./lockd-data.
 
 You can give every flag as a variable (--data-dir: LOCKD_DATA_DIR) or as a key of
-the YAML file that --config names (data-dir: /var/lib/lockd). A flag wins over a
-variable, and a variable over the file.
+the YAML file that --config names (data-dir: /var/lib/lockd). A flag overrides a
+variable, and a variable overrides the file.
 
 Three machines become a cluster with three commands. The first prints the other two:
 
@@ -88,7 +88,7 @@ func onUsageError(_ *cli.Context, err error, _ bool) error {
 func (p *program) setupCommand(command *cli.Command, write func(*cli.Context, *enroll.Dir) error) *cli.Command {
 	loader := &config.Loader{Installation: p.installation, Setup: true}
 	command.Flags = config.WithBooleanWords(append(command.Flags, &cli.BoolFlag{
-		Name: "force", Usage: "continue even if a node calls this machine, or answers with another cluster key",
+		Name: "force", Usage: "continue even if a node contacts this machine, or has a different cluster key",
 	}))
 	command.Flags, command.OnUsageError = append(loader.Flags(), command.Flags...), onUsageError
 	command.Action = func(c *cli.Context) error {
@@ -139,7 +139,7 @@ func withTokenFlags(first ...cli.Flag) []cli.Flag {
 	return append(first,
 		&cli.BoolFlag{
 			Name:  "trust-clock",
-			Usage: "begin the tokens at this machine's clock, although it does not fit the data or this build",
+			Usage: "base the tokens on this machine's clock, even if it does not fit the data or this build",
 		},
 		&cli.Uint64Flag{
 			Name: "min-token", DefaultText: "the microseconds since 1970",

@@ -160,7 +160,7 @@ func TestSetAsideRefusesARunningNodeAndCanBeRepeated(t *testing.T) {
 	dir := memberDir(t)
 	lock, err := datadir.Lock(dir)
 	must(t, err)
-	lockd(t, exitFailed, "runs, so nothing was moved", "set-aside", "--data-dir", dir)
+	lockd(t, exitFailed, "is running, so nothing was moved", "set-aside", "--data-dir", dir)
 	must(t, lock.Close())
 	must(t, os.Symlink("/nowhere", filepath.Join(dir, datadir.LogFolder)))
 	lockd(t, exitOK, "These stay in "+dir+": backup.", "set-aside", "--data-dir", dir)

@@ -77,7 +77,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: The cluster has less redundancy than its members could give.
+          summary: The cluster has less redundancy than its members could provide.
           runbook_url: docs/ALERTS.md#lockdvotersmissing
       - alert: LockdMembersDiffer
         expr: >-

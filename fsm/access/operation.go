@@ -108,11 +108,13 @@ func (op *AddUser) apply(r *Registry) (*Registry, Result) {
 	case u != nil && u.Token == op.Token:
 		return r, result(Accepted, "%s is a user", op.Name)
 	case u != nil:
-		return nil, result(NameTaken, "%s is a user already. `lockctl user set %[1]s` changes the rules, and `lockctl user rotate %[1]s` makes a new token", op.Name)
+		return nil, result(NameTaken, "the user %s already exists. `lockctl user set %[1]s` changes the rules, "+
+			"and `lockctl user rotate %[1]s` makes a new token", op.Name)
 	case r.byToken[op.Token].User != gate.Nobody:
 		return nil, tokenUsed()
 	case len(r.users) >= MaxUsers:
-		return nil, result(Full, "the cluster has %d users, which is the most. First run `lockctl user remove NAME`", MaxUsers)
+		return nil, result(Full, "the cluster has %d users, which is the maximum. "+
+			"First run `lockctl user remove NAME`", MaxUsers)
 	}
 	header := r.header
 	header.LastNumber++
@@ -169,7 +171,7 @@ func (op *RotateToken) apply(r *Registry) (*Registry, Result) {
 		}
 	})
 	if op.Now {
-		return after, result(Accepted, "%s has a new token, and all earlier ones have ended", op.Name)
+		return after, result(Accepted, "%s has a new token, and all earlier ones are revoked", op.Name)
 	}
 	return after, result(Accepted, "%s has a new token. The former one works until the next `lockctl user rotate %[1]s`", op.Name)
 }

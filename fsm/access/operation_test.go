@@ -192,7 +192,7 @@ func TestInvalidUsersAreRefused(t *testing.T) {
 		wantRefused(t, what, r, &AddUser{Name: "ann", Token: token("x"), Rules: Rules{rule}}, Invalid, "is not a rule")
 	}
 	many := slices.Repeat(mustRules(t, "read prod"), MaxRules+1)
-	wantRefused(t, "too many rules", r, &SetRules{Name: "ci", Rules: many}, Invalid, "33 rules are more than 32")
+	wantRefused(t, "too many rules", r, &SetRules{Name: "ci", Rules: many}, Invalid, "33 rules exceed the limit of 32")
 	mustApply(t, r, &SetRules{Name: "ci", Rules: many[1:]})
 }
 

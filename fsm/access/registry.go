@@ -87,7 +87,7 @@ func newRegistry(header Header, users []*User) *Registry {
 // come from a registry.
 func Load(header Header, users []*User) (*Registry, error) {
 	if len(users) > MaxUsers {
-		return nil, fmt.Errorf("%d users are more than %d", len(users), MaxUsers)
+		return nil, fmt.Errorf("%d users exceed the limit of %d", len(users), MaxUsers)
 	}
 	names, tokens, last := make(map[string]bool), 0, uint64(0)
 	for _, u := range users {
@@ -129,7 +129,8 @@ func checkName(name string) error {
 
 func checkRules(rules Rules) error {
 	if len(rules) > MaxRules {
-		return fmt.Errorf("%d rules are more than %d: a rule for a common beginning, such as `lock prod/*`, can replace several", len(rules), MaxRules)
+		return fmt.Errorf("%d rules exceed the limit of %d: a rule for a common prefix, such as `lock prod/*`, can "+
+			"replace several", len(rules), MaxRules)
 	}
 	for i := range rules {
 		if !rules[i].valid() {

@@ -45,7 +45,7 @@ func ParseVerb(word string) (Verb, error) {
 			return v, nil
 		}
 	}
-	return 0, fmt.Errorf("%q is not a right: use read, lock, break or admin, in lower case", word)
+	return 0, fmt.Errorf("%q is not a permission: use read, lock, break or admin, in lower case", word)
 }
 
 // Rule allows a verb on the names that match its pattern. Rules are made by ParseRule.
@@ -99,9 +99,10 @@ func ParseRule(text string) (Rule, error) {
 	verb, err := ParseVerb(word)
 	switch {
 	case err != nil:
-		return Rule{}, fmt.Errorf("a rule is a right and a pattern, such as `lock prod`: %w", err)
+		return Rule{}, fmt.Errorf("a rule is a permission and a pattern, such as `lock prod`: %w", err)
 	case verb == Admin && pattern != "":
-		return Rule{}, fmt.Errorf("admin is everything and has no pattern: write `admin`, or `break %s` for the locks alone", pattern)
+		return Rule{}, fmt.Errorf("admin allows everything and takes no pattern: write `admin`, or `break %s` for "+
+			"the locks alone", pattern)
 	case verb != Admin && pattern == "":
 		return Rule{}, fmt.Errorf("%s what? Write `%[1]s prod` for prod and all below it, `%[1]s key:deploy` for a key, or `%[1]s *` for everything", verb)
 	case verb == Admin || pattern == "*":
@@ -112,7 +113,8 @@ func ParseRule(text string) (Rule, error) {
 		return Rule{}, fmt.Errorf("the pattern %q: %w", pattern, err)
 	}
 	if strings.TrimSpace(r.pattern()) != r.pattern() {
-		return Rule{}, fmt.Errorf("the pattern %q: a space at the beginning or the end would get lost: write a shorter beginning and `*`", pattern)
+		return Rule{}, fmt.Errorf("the pattern %q: a leading or trailing space would be lost: write a shorter prefix "+
+			"and `*`", pattern)
 	}
 	return r, nil
 }
@@ -138,11 +140,12 @@ func parsePattern(pattern string) (name gate.Name, prefix bool, err error) {
 	switch {
 	case strings.Contains(name.Text, "*"):
 		before, _, _ := strings.Cut(pattern, "*")
-		return name, false, fmt.Errorf("`*` can only be the end: write a rule for each name, or use `%s*`, which allows more", before)
+		return name, false, fmt.Errorf("`*` is allowed only at the end: write a rule for each name, or use `%s*`, "+
+			"which allows more", before)
 	case prefix && strings.HasSuffix("/"+name.Text, "/."):
-		return name, false, errors.New("this is no regular expression: `*` alone stands for any text")
+		return name, false, errors.New("patterns are not regular expressions: `*` alone matches any text")
 	case !isKey && name.Text == "":
-		return name, false, errors.New("nothing is before the slash: write `*` for everything")
+		return name, false, errors.New("there is nothing before the slash: write `*` for everything")
 	}
 	return name, prefix, nil
 }

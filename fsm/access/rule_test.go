@@ -170,7 +170,7 @@ func TestRulesHaveOneForm(t *testing.T) {
 func TestABadRuleIsExplained(t *testing.T) {
 	for _, c := range []struct{ text, part string }{
 		{"", "such as `lock prod`"},
-		{"prod", `"prod" is not a right: use read, lock, break or admin`},
+		{"prod", `"prod" is not a permission: use read, lock, break or admin`},
 		{"Lock prod", "in lower case"},
 		{"deny prod", "use read, lock, break or admin"},
 		{"lock", "`lock prod` for prod and all below it"},
@@ -178,14 +178,14 @@ func TestABadRuleIsExplained(t *testing.T) {
 		{"admin prod", "write `admin`, or `break prod`"},
 		{"admin *", "write `admin`"},
 		{"lock prod/*/db", "`prod/*`, which allows more"},
-		{"lock *prod", "`*` can only be the end"},
-		{"lock prod/**", "`*` can only be the end"},
+		{"lock *prod", "`*` is allowed only at the end"},
+		{"lock prod/**", "`*` is allowed only at the end"},
 		{"lock key:a*b", "`key:a*`, which allows more"},
-		{"lock prod/.*", "no regular expression"},
-		{"lock .*", "no regular expression"},
-		{"lock key:.*", "no regular expression"},
-		{"lock /*", "nothing is before the slash"},
-		{"lock x/../*", "nothing is before the slash"},
+		{"lock prod/.*", "not regular expressions"},
+		{"lock .*", "not regular expressions"},
+		{"lock key:.*", "not regular expressions"},
+		{"lock /*", "there is nothing before the slash"},
+		{"lock x/../*", "there is nothing before the slash"},
 		{"lock key:", "`key:*` for all keys"},
 		{"lock KEY:deploy", "write `key:` in lower case, or `/KEY:deploy` for a reference"},
 		{"lock ..", "above the root"},
@@ -193,8 +193,8 @@ func TestABadRuleIsExplained(t *testing.T) {
 		{"lock a\nb", "control character"},
 		{"lock a\xff", "UTF-8"},
 		{"lock " + strings.Repeat("a", 513), "longer than 512 bytes"},
-		{"lock ./ a", "a space at the beginning or the end"},
-		{"lock a /", "a space at the beginning or the end"},
+		{"lock ./ a", "a leading or trailing space"},
+		{"lock a /", "a leading or trailing space"},
 	} {
 		r, err := ParseRule(c.text)
 		if err == nil || !strings.Contains(err.Error(), c.part) {

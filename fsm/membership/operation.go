@@ -87,7 +87,7 @@ func (r *Registry) Apply(op Op) (*Registry, Result) {
 
 func (op *Bootstrap) apply(r *Registry) (*Registry, Result) {
 	if n := len(op.IDs); n%2 == 0 || n > MaxVoters {
-		return nil, result(Invalid, "a cluster is founded with 1, 3 or 5 members, not %d", n)
+		return nil, result(Invalid, "a cluster is created with 1, 3 or 5 members, not %d", n)
 	}
 	known := 0
 	after := r.clone()
@@ -101,17 +101,17 @@ func (op *Bootstrap) apply(r *Registry) (*Registry, Result) {
 		case r.wants(id):
 			known++
 		case r.find(id) != nil:
-			return nil, result(Used, "%s was removed, and an id joins once", id)
+			return nil, result(Used, "%s was removed, and an id can join only once", id)
 		}
 		after.add(Member{ID: id})
 	}
 	switch {
 	case known == 0:
-		return after, result(Accepted, "the cluster was founded by %s", strings.Join(op.IDs, ", "))
+		return after, result(Accepted, "the cluster was created by %s", strings.Join(op.IDs, ", "))
 	case known == len(op.IDs):
-		return r, result(Accepted, "the cluster was founded before")
+		return r, result(Accepted, "the cluster already exists")
 	}
-	return nil, result(Used, "some of %s are members already", strings.Join(op.IDs, ", "))
+	return nil, result(Used, "some of %s are already members", strings.Join(op.IDs, ", "))
 }
 
 func (op *Join) apply(r *Registry) (*Registry, Result) {
@@ -124,19 +124,22 @@ func (op *Join) apply(r *Registry) (*Registry, Result) {
 		case m.Nonce != op.Nonce:
 			return nil, result(Used, "this join line was used by another machine. Use the other line that `lockd init` has printed, or get one with `lockctl member invite NAME`. Only if that machine is lost: %s", r.HowToJoin(name))
 		case m.Removed:
-			return nil, result(Used, "%s was removed from the cluster, and an id joins once. To join again: %s", op.ID, r.HowToJoin(name))
+			return nil, result(Used, "%s was removed from the cluster, and an id can join only once. "+
+				"To join again: %s", op.ID, r.HowToJoin(name))
 		}
 		return r, result(Accepted, "%s is a member", op.ID)
 	}
 	after := r.clone()
 	if old := after.current(name); old != nil {
 		if !old.Replaceable {
-			return nil, result(NameTaken, "%s is a member already (%s). For a new machine in its place, or one that has lost the data of %[1]s, run `lockctl member replace %[1]s` on a member", name, old.ID)
+			return nil, result(NameTaken, "%s is already a member (%s). For a new machine in its place, or one that "+
+				"has lost the data of %[1]s, run `lockctl member replace %[1]s` on a member", name, old.ID)
 		}
 		after.remove(old.ID)
 	}
 	if after.size() >= MaxMembers {
-		return nil, result(Full, "the cluster has %d members, which is the most. First run `lockctl member remove NAME`", MaxMembers)
+		return nil, result(Full, "the cluster has %d members, which is the maximum. "+
+			"First run `lockctl member remove NAME`", MaxMembers)
 	}
 	after.add(Member{ID: op.ID, Nonce: op.Nonce})
 	return after, result(Accepted, "%s is a member", op.ID)
@@ -148,7 +151,8 @@ func (r *Registry) HowToJoin(name string) string {
 	if r.current(name) != nil {
 		command = "replace"
 	}
-	return fmt.Sprintf("run `lockctl member %s %s` on a member, and on the new machine the line that it prints", command, name)
+	return fmt.Sprintf("run `lockctl member %s %s` on a member, and run the line that it prints on the new machine",
+		command, name)
 }
 
 func (op *Replace) apply(r *Registry) (*Registry, Result) {
@@ -181,7 +185,8 @@ func (op *Remove) apply(r *Registry) (*Registry, Result) {
 	case NoQuorum:
 		return nil, noQuorum(voters)
 	}
-	return after, result(Accepted, "removed %s. Wait until `lockctl member list` no longer has them before you stop a machine", strings.Join(op.Names, ", "))
+	return after, result(Accepted, "removed %s. Wait until `lockctl member list` no longer shows them before you "+
+		"stop a machine", strings.Join(op.Names, ", "))
 }
 
 // remembers reports whether a member with the given name or id has ever joined.
@@ -229,7 +234,8 @@ func (op *Remove) evenVoters(r *Registry, remain []Server) Result {
 	for _, s := range slices.Backward(remain) {
 		more := &Remove{Names: append(slices.Clone(op.Names), memberid.Name(s.ID)), Servers: op.Servers}
 		if _, code, _ := more.decide(r); code == Accepted {
-			advice += fmt.Sprintf(". To go on with %d: `lockctl member remove %s`", len(remain)-1, strings.Join(more.Names, " "))
+			advice += fmt.Sprintf(". To continue with %d: `lockctl member remove %s`", len(remain)-1,
+				strings.Join(more.Names, " "))
 			break
 		}
 	}

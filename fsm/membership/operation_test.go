@@ -84,7 +84,7 @@ func TestRemove(t *testing.T) {
 		{"a member that was removed before", "n1 -n2", "n1", "n2", Accepted, ""},
 
 		{"one of three", "n1 n2 n3", "n1 n2 n3", "n3", EvenVoters,
-			"2 voters would remain, which tolerate no more failures than 1. To put a new machine in its place: `lockctl member replace n3`. To go on with 1: `lockctl member remove n3 n2`"},
+			"2 voters would remain, which tolerate no more failures than 1. To put a new machine in its place: `lockctl member replace n3`. To continue with 1: `lockctl member remove n3 n2`"},
 		{"one of five", "n1 n2 n3 n4 n5", "n1 n2 n3 n4 n5", "n4", EvenVoters, "4 voters would remain"},
 		{"a voter, and the follower is dead", "n1 n2 n3 n4", "n1 n2 n3 (n4!)", "n3", EvenVoters, "2 voters would remain"},
 		{"a voter while another one is replaced", "n1 n2 -n3 n3'", "n1 n2 n3 (n3'~)", "n2", EvenVoters, "2 voters would remain"},
@@ -131,7 +131,8 @@ func TestAClusterFromASnapshotHasNoneOfTheFormerMembers(t *testing.T) {
 	if r.size() != 1 || !r.wants(testID("n1'")) {
 		t.Errorf("the members are %+v", r.members)
 	}
-	wantRefused(t, "a former founder founds again", r, &Bootstrap{IDs: []string{testID("n2")}}, Used, "joins once")
+	wantRefused(t, "a former founder founds again", r, &Bootstrap{IDs: []string{testID("n2")}}, Used,
+		"can join only once")
 }
 
 func TestTheRegistryForgetsTheOldestRemovedIDs(t *testing.T) {

@@ -36,7 +36,7 @@ func (m *Member) Name() string { return memberid.Name(m.ID) }
 // members cannot come from a registry.
 func Load(members []Member) (*Registry, error) {
 	if len(members) > MaxIDs {
-		return nil, fmt.Errorf("%d member ids are more than %d", len(members), MaxIDs)
+		return nil, fmt.Errorf("%d member ids exceed the limit of %d", len(members), MaxIDs)
 	}
 	ids, names := make(map[string]bool), make(map[string]bool)
 	for i := range members {
@@ -58,7 +58,7 @@ func Load(members []Member) (*Registry, error) {
 	}
 	switch {
 	case len(names) > MaxMembers:
-		return nil, fmt.Errorf("%d members are more than %d", len(names), MaxMembers)
+		return nil, fmt.Errorf("%d members exceed the limit of %d", len(names), MaxMembers)
 	case len(names) == 0 && len(ids) > 0:
 		return nil, errors.New("all members are removed")
 	}

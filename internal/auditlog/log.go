@@ -188,7 +188,8 @@ func (l *Log) run() {
 		l.err, l.wroteAt = errors.Join(err, l.misplaced), time.Now()
 		l.mu.Unlock()
 		if wake = l.wake; err != nil {
-			l.config.Logger.Error("the audit log is not written, and gets a gap if this persists", "error", err)
+			l.config.Logger.Error("the audit log is not being written, and will have a gap if this persists",
+				"error", err)
 			wake = nil // until the next tick
 		}
 	}

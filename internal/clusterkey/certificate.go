@@ -145,7 +145,8 @@ func checkForm(chain []*x509.Certificate) (*x509.Certificate, ed25519.PublicKey,
 	leaf := chain[0]
 	public, ok := leaf.PublicKey.(ed25519.PublicKey)
 	if !ok || !isFor(leaf, forMember) && !isFor(leaf, forNewcomer) || !memberid.Valid(leaf.Subject.CommonName) {
-		return nil, nil, fmt.Errorf("%w: it is for %.80q, perhaps a client or its port; nodes meet at 7411", ErrNoMember, leaf.Subject)
+		return nil, nil, fmt.Errorf("%w: it is for %.80q, perhaps a client or its port; nodes connect on port 7411",
+			ErrNoMember, leaf.Subject)
 	}
 	// The certificate is signed with its own key. This binds the id to the key.
 	if err := leaf.CheckSignature(leaf.SignatureAlgorithm, leaf.RawTBSCertificate, leaf.Signature); err != nil {

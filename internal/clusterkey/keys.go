@@ -140,5 +140,5 @@ func parseKey(line string) (*key, error) {
 			return key, nil
 		}
 	}
-	return nil, errors.New("the cluster key has a typing error: its two parts do not belong together")
+	return nil, errors.New("the cluster key has a typo: its two parts do not belong together")
 }

@@ -83,7 +83,7 @@ func TestABrokenKeyFileIsExplained(t *testing.T) {
 	}
 	for i := len(keyPrefix); i < len(key); i++ {
 		_, err := Parse([]byte(replaceAt(key, i)))
-		wantError(t, err, nil, "typing error")
+		wantError(t, err, nil, "typo")
 	}
 }
 

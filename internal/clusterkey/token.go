@@ -91,7 +91,7 @@ func ParseToken(text string) (*Token, error) {
 	}
 	b, err := encoding.DecodeString(rest)
 	if missing < 0 || err != nil || !bytes.Equal(checksum(id, b[:tokenBytes-checksumBytes]), b[tokenBytes-checksumBytes:]) {
-		return nil, errors.New("the join token has a typing error: copy it again")
+		return nil, errors.New("the join token has a typo: copy it again")
 	}
 	seconds := binary.BigEndian.Uint64(append(make([]byte, 8-expiryBytes), b[:expiryBytes]...))
 	t := &Token{ID: id, Until: time.Unix(int64(seconds), 0)}

@@ -137,15 +137,15 @@ func TestABrokenTokenIsExplained(t *testing.T) {
 		{text[5:], "not a join token"},
 		{n2, "cut off: 56 of its 67 characters are missing"},
 		{text[:len(text)-1], "cut off: 1 of its 68 characters are missing"},
-		{text + "A", "typing error"},
-		{strings.Replace(text, "n2", "n3", 1), "typing error"},
+		{text + "A", "typo"},
+		{strings.Replace(text, "n2", "n3", 1), "typo"},
 	} {
 		_, err := ParseToken(c.text)
 		wantError(t, err, nil, c.part)
 	}
 	for i := len(n2) + 1; i < len(text); i++ {
 		_, err := ParseToken(replaceAt(text, i))
-		wantError(t, err, nil, "typing error")
+		wantError(t, err, nil, "typo")
 	}
 }
 

@@ -15,8 +15,8 @@ import (
 )
 
 // Remedy tells the operator of a node what to do with a data directory that is beyond repair.
-const Remedy = "this node must not use it: run `lockd set-aside` here, `lockctl member replace NAME` on " +
-	"another member, and here the command that it prints, or only start the node again if it has " +
+const Remedy = "this node must not use it: run `lockd set-aside` here, and `lockctl member replace NAME` on " +
+	"another member. Then run the command that it prints here, or just restart this node if it has " +
 	"--initial-cluster (docs/OPERATIONS.md)"
 
 const (

@@ -45,7 +45,7 @@ func Hash(text string) (hash [sha256.Size]byte, err error) {
 	b, err := base64.RawURLEncoding.DecodeString(encoded) // skips line breaks
 	if err != nil || len(text) != textBytes || len(b) != secretBytes+checksumBytes ||
 		crc32.ChecksumIEEE(b[:secretBytes]) != binary.BigEndian.Uint32(b[secretBytes:]) {
-		return hash, errors.New("the token has a typing error: copy it again")
+		return hash, errors.New("the token has a typo: copy it again")
 	}
 	return sha256.Sum256(b[:secretBytes]), nil
 }

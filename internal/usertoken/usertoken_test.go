@@ -42,10 +42,10 @@ func TestABrokenTokenIsExplained(t *testing.T) {
 		{strings.ToUpper(token), "begins with lockd_"},
 		{Prefix, "cut off: 48 of its 54 characters are missing"},
 		{token[:53], "cut off: 1 of its 54 characters are missing"},
-		{token + "A", "typing error"},
-		{token + token, "typing error"},
-		{token[:20] + "\r" + token[20:], "typing error"},
-		{token[:20] + " " + token[21:], "typing error"},
+		{token + "A", "typo"},
+		{token + token, "typo"},
+		{token[:20] + "\r" + token[20:], "typo"},
+		{token[:20] + " " + token[21:], "typo"},
 	} {
 		_, err := Hash(c.text)
 		if err == nil || !strings.Contains(err.Error(), c.part) {

@@ -5,7 +5,7 @@ case $1 in abort-*) exit 0 ;; esac
 getent group lockd >/dev/null || groupadd --system lockd
 getent passwd lockd >/dev/null || useradd --system --gid lockd --home-dir /var/lib/lockd --shell /usr/sbin/nologin lockd
 if grep -qs /usr/local/bin/lockd /etc/systemd/system/lockd.service; then
-	echo "lockd: WARNING: what 'make install' has installed hides this package. Run 'sudo make uninstall' in that clone." >&2
+	echo "lockd: WARNING: the files from 'make install' hide this package. Run 'sudo make uninstall' in that clone." >&2
 fi
 [ -d /run/systemd/system ] || exit 0
 systemctl daemon-reload

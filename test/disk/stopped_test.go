@@ -24,7 +24,7 @@ type damage struct {
 }
 
 // resync is the remedy for every damage.
-const resync = "run `lockd set-aside` here, `lockctl member replace"
+const resync = "run `lockd set-aside` here, and `lockctl member replace"
 
 func damages() []damage {
 	log, votes, stored := filepath.Join("wal", "*.wal"), "raft.db", "stored bytes are damaged"

@@ -56,7 +56,7 @@ func TestInitAndJoinCanBeRepeated(t *testing.T) {
 	beside(t, n2, 0, "already a member", o.commands[n2]...)
 	beside(t, n2, 0, "line for n3 was not used", o.commands[n3]...)
 	beside(t, n2, 0, "already a member", lineOf(t, n1, filepath.Join(n1.Dir, datadir.KeyFile), "n2-00000000")...)
-	beside(t, n2, 0, "runs with the address", "join", "--peer-advertise=127.0.0.1:1", n1.PeerAddr, o.commands[n2][2])
+	beside(t, n2, 0, "is running with the address", "join", "--peer-advertise=127.0.0.1:1", n1.PeerAddr, o.commands[n2][2])
 	beside(t, n2, 0, "The settings are valid", "check-config")
 	beside(t, n2, 1, "nothing was moved", "set-aside")
 	otherKey := filepath.Join(t.TempDir(), "other.key")
@@ -102,7 +102,7 @@ func TestAFailedJoinUsesUpNeitherTheLineNorTheName(t *testing.T) {
 	if !n2.Ready() {
 		t.Error("join has reported a member that does not serve")
 	}
-	beside(t, n3, 1, "n2 is a member already", secondLine...)
+	beside(t, n3, 1, "n2 is already a member", secondLine...)
 }
 
 func TestAJoinThatWasCutShortGoesOnAfterItsLineHasExpired(t *testing.T) {

@@ -86,7 +86,7 @@ func TestAClockBeforeTheBackupIsRefusedUnlessItIsTrusted(t *testing.T) {
 	t.Parallel()
 	c, file := real.New(t, binaries, 1), postdate(t, filepath.Join(samples[0].unpack(t), "backup"))
 	n := c.Nodes[0]
-	if endsWith(t, n, 1, "before these data were written", "init", "--from", file); listing(n.Dir) != "" {
+	if endsWith(t, n, 1, "before this data was written", "init", "--from", file); listing(n.Dir) != "" {
 		t.Error("the refusal has left files")
 	}
 	beginAnew(t, c, n, "init", "--from", file, "--trust-clock")

@@ -29,7 +29,7 @@ var stoppedTasks = []struct {
 	task, words string
 	provoke     func(*scene) (mend func())
 }{
-	{"audit_log", "its audit log is not written", func(s *scene) func() {
+	{"audit_log", "its audit log is not being written", func(s *scene) func() {
 		folder := s.TempDir()
 		s.startWith("--audit-log=" + folder + "/audit")
 		return s.moveAway(folder)
@@ -44,8 +44,8 @@ var stoppedTasks = []struct {
 	}},
 	{"certificate_reload", "it keeps its old certificate", loseCertificate},
 	{"service_manager", "it cannot report to systemd", loseServiceManager},
-	{"snapshots", "it takes no snapshots", blockSnapshots},
-	{"log", "its log is not written", loseLogReader},
+	{"snapshots", "it is not taking snapshots", blockSnapshots},
+	{"log", "its log is not being written", loseLogReader},
 	{"client_port", "its client port fails", func(s *scene) func() {
 		return s.blockPort(strings.TrimPrefix(s.n1.URL, "http://"))
 	}},

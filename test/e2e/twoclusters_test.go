@@ -91,7 +91,7 @@ func restoreWithSpares(s *scene) {
 	s.n1.Command, s.n1.Args = "", []string{"--initial-cluster=", "--cluster-key="}
 	s.n1.Start()
 	s.lockctl(s.n1, 0, "grants locks", "thaw", "--force", "--now")
-	s.awaitWarning(spares[0], "it is called by a node at")
+	s.awaitWarning(spares[0], "it is being contacted by a node at")
 	for _, n := range spares {
 		n.Kill()
 	}

@@ -14,12 +14,12 @@ import (
 func allOnAMember(s *scene) {
 	for range 2 {
 		s.lockd(s.n2, 0, "already a member", "init")
-		s.lockd(s.n2, 1, "Keep these data", "init", "--from", s.backup)
-		s.lockd(s.n2, 1, "needs no recovery. Keep these data", "recover", "--apply")
+		s.lockd(s.n2, 1, "Keep this data", "init", "--from", s.backup)
+		s.lockd(s.n2, 1, "needs no recovery. Keep this data", "recover", "--apply")
 		s.lockd(s.n2, 1, "nothing was moved", "set-aside")
 		s.lockctl(s.n2, 0, "needs no thaw", "thaw")
 		s.lockctl(s.n2, 1, "2 voters would remain", "member", "remove", "n3")
-		s.lockctl(s.n2, 1, "a member already", "member", "invite", "n3")
+		s.lockctl(s.n2, 1, "already a member", "member", "invite", "n3")
 	}
 }
 
@@ -37,7 +37,7 @@ func foundOnListedNode(s *scene) {
 // A starved member could call too late for init.
 func foundOnReinstalledNode(s *scene) {
 	s.loseDisk(s.n1)
-	endsWith(s.T, s.n1, 1, "calls this machine", "init")
+	endsWith(s.T, s.n1, 1, "is contacting this machine", "init")
 	endsWith(s.T, s.n1, 1, "lockctl member replace n1", "init", "--from", s.backup)
 	s.replace(s.n1)
 }
@@ -47,7 +47,7 @@ func secondCluster(s *scene) {
 	beginAnew(s.T, s.c, s.n1, "init", "--force")
 	s.awaitWarning(s.n1, "another cluster counts it as a member")
 	line := s.lockctl(s.n1, 0, "", "member", "invite", "n2")
-	if out := s.lockd(s.n2, 1, "Keep these data", strings.Fields(line)[2:5]...); strings.Contains(out, "set-aside") {
+	if out := s.lockd(s.n2, 1, "Keep this data", strings.Fields(line)[2:5]...); strings.Contains(out, "set-aside") {
 		s.Errorf("the advice would cost the majority: %s", out)
 	}
 	s.lockctl(s.n1, 0, "backup of another cluster, and is kept", "snapshot", "save", s.backup)
@@ -85,7 +85,7 @@ func startAsAnother(s *scene) {
 	s.n3.Args = asFounder
 	s.n3.Start()
 	s.c.Await(time.Minute, "n3 gives advice", func() bool {
-		return s.n3.Said("--name and --peer-advertise here") || s.n3.Said("n1 is a member already")
+		return s.n3.Said("--name and --peer-advertise here") || s.n3.Said("n1 is already a member")
 	})
 	s.replace(s.n3)
 }

@@ -18,7 +18,7 @@ func wrongMember(s *scene) {
 	s.loseDisk(s.n3)
 	s.c.AwaitReady(s.n1, s.n2)
 	s.lockctl(s.n1, 1, "the cluster would stop", "member", "remove", "n1", "n2")
-	s.lockd(s.n2, 1, "Keep these data", "set-aside")
+	s.lockd(s.n2, 1, "Keep this data", "set-aside")
 	s.n2.Kill()
 	out := s.lockd(s.n2, 0, "are not a majority", "set-aside")
 	s.lockd(s.n2, 0, "nothing to set aside", "set-aside")

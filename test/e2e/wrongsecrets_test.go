@@ -74,8 +74,8 @@ func certificateHalfReplaced(s *scene) {
 func usersTwice(s *scene) {
 	file := filepath.Join(s.TempDir(), "ci.lockd")
 	s.lockctl(s.n1, 0, "wrote", "user", "add", "ci", "--allow=lock a", "--allow=read *", "--file", file)
-	s.lockctl(s.n1, 0, "user already", "user", "add", "ci", "--allow=read *", "--allow=lock /a/", "--file", file)
-	s.lockctl(s.n1, 1, "other rules", "user", "add", "ci", "--allow=admin", "--file", file)
+	s.lockctl(s.n1, 0, "ci already exists", "user", "add", "ci", "--allow=read *", "--allow=lock /a/", "--file", file)
+	s.lockctl(s.n1, 1, "different rules", "user", "add", "ci", "--allow=admin", "--file", file)
 	s.lockctl(s.n1, 0, "", "session", "open", "--ttl=1h", "--credentials", file)
 	s.lockctl(s.n1, 0, "", "user", "rotate", "ci", "--file=-")
 	for range 2 {
@@ -95,7 +95,7 @@ func addInterrupted(s *scene) {
 	s.interrupt(s.n1, "POST /v1/users", binaries.Lockctl(), add...)
 	s.lockctl(s.n1, 1, "user rotate", add...)
 	s.lockctl(s.n1, 0, "", "user", "rotate", "ci", "--file", file)
-	s.lockctl(s.n1, 0, "user already", add...)
+	s.lockctl(s.n1, 0, "ci already exists", add...)
 }
 
 func rotateInterrupted(s *scene) {

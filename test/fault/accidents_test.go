@@ -63,7 +63,7 @@ const newAddresses = `n1,n2,n3$ move() { ip -4 addr flush dev eth0 && ip addr ad
 	n3$ echo 'peer-advertise: 10.0.0.13:7411' >>/etc/lockd/lockd.yaml
 	n3$ systemctl stop lockd && move 10.0.0.23 && systemctl start lockd
 	n3? journalctl | grep 'does not have the address.*set peer-advertise'
-	n1? lockctl status 2>&1 | grep 'its last call came from 10.0.0.23'
+	n1? lockctl status 2>&1 | grep 'its last connection came from 10.0.0.23'
 	n3$ move 10.0.0.13
 	n2? lockctl check`
 

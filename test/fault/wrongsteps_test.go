@@ -15,7 +15,7 @@ const unreadableConfig = `n3$ pid=$(</run/lockd.pid); cp -p /etc/lockd/lockd.yam
 	n3$ cp -p good.yaml /etc/lockd/lockd.yaml && lockd restart`
 
 const reinstalledFounder = `n1$ systemctl stop lockd; find /var/lib/lockd -mindepth 1 -delete
-	n1$ refused 'calls this machine.*member replace' lockd init
+	n1$ refused 'is contacting this machine.*member replace' lockd init
 	n2$ lockctl member replace n1
 	n1$ sudo lockd join ADDRESS TOKEN
 	n2? lockctl check`

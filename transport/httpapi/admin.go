@@ -89,7 +89,8 @@ func (h *adminHandler) thaw(x *exchange, r *request) *api.Problem {
 	h.config.Logger.Info("thawed", "by", problem.UserName(x.who.User), "sessions", result.Count, "wait", result.Wait,
 		"force", b.Force)
 	if result.Wait > 0 {
-		return x.done("the sessions from before have ended; grants begin within %v, the longest TTL", result.Wait)
+		return x.done("the sessions from before the restore are closed; grants begin within %v, the longest TTL",
+			result.Wait)
 	}
 	return x.done("the cluster grants locks")
 }

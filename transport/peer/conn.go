@@ -79,7 +79,7 @@ func (c *linkConn) cause() error { return context.Cause(c.ctx) }
 // become longer than limit bytes. The caller holds mu.
 func (c *linkConn) enqueue(f frame, limit int) error {
 	if len(c.queue)+frameHeaderBytes+len(f.payload) > limit {
-		return fmt.Errorf("%w: %d bytes wait to be written", ErrQueueFull, len(c.queue))
+		return fmt.Errorf("%w: %d bytes are waiting to be written", ErrQueueFull, len(c.queue))
 	}
 	c.queue = appendFrame(c.queue, f)
 	chans.TrySend(c.wake, struct{}{})

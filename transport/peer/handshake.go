@@ -415,9 +415,9 @@ func (p *Peer) refusePredecessor(id string, v othercluster.Verdict) (refusal, re
 	return refusedSuperseded, fmt.Sprintf("it was restored as %s, to which %s belongs. If that was a mistake, keep "+
 		"the data here, and stop the restored node. If the old cluster still has a leader, replace both members "+
 		"there. If not, stop all nodes, and run `lockd recover --jumps 2` on the old member with the newest data. "+
-		"If it was intended, "+
-		"run `lockd set-aside` here, `lockctl member invite %s` there, and here the `lockd join` that it prints, "+
-		"or just restart this node if it has --initial-cluster", p.config.ClusterID, p.config.ID, memberid.Name(id))
+		"If it was intended, run `lockd set-aside` here and `lockctl member invite %s` there. "+
+		"Then run the `lockd join` line that it prints here, or just restart this node if it has --initial-cluster",
+		p.config.ClusterID, p.config.ID, memberid.Name(id))
 }
 
 // refuseNewcomer is refuse for a node with a valid join token.

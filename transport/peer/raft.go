@@ -250,14 +250,14 @@ func (c *raftConn) check(arrived []byte) error {
 	case err != nil:
 		return err
 	case size > most:
-		return fmt.Errorf("%w: a message of raft has more than %d bytes", ErrTooLarge, most)
+		return fmt.Errorf("%w: a Raft message has more than %d bytes", ErrTooLarge, most)
 	case len(rest) > 0 && !c.isSnapshot:
-		return fmt.Errorf("%w: a message of raft before the last one was answered", ErrProtocol)
+		return fmt.Errorf("%w: a Raft message came before the last one was answered", ErrProtocol)
 	case size <= largeRPCBytes && c.scanner.values() <= largeRPCValues || c.isLarge:
 		return nil
 	}
 	if c.isLarge = c.large.TryAcquire("", 1); !c.isLarge {
-		return fmt.Errorf("%w: %d large messages of raft arrive at the same time", ErrQueueFull, maxLargeRPCs)
+		return fmt.Errorf("%w: %d large Raft messages are arriving at the same time", ErrQueueFull, maxLargeRPCs)
 	}
 	return nil
 }

@@ -35,7 +35,7 @@ func (p *Peer) AskToDial(ctx context.Context, address string, target addressbook
 	case w.Dialled == nil && target.ID == p.config.ID:
 		return p.announceAndWait(ctx, address, w, target)
 	case w.Dialled == nil:
-		return fmt.Errorf("%s dials no other node on request: %w", conn.caller.ID, errors.ErrUnsupported)
+		return fmt.Errorf("%s does not dial other nodes on request: %w", conn.caller.ID, errors.ErrUnsupported)
 	case w.Dialled.Connected:
 		return fmt.Errorf("%w: %w: %s", ErrUnreachable, ErrOnlyOldConnections, w.Dialled.Error)
 	case w.Dialled.Stalled:

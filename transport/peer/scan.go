@@ -54,7 +54,7 @@ func (s *messageScanner) scan(b []byte) (rest []byte, err error) {
 		}
 		b = b[1:]
 		if s.values() > maxRPCValues || s.skip > maxRPCBytes {
-			return nil, fmt.Errorf("%w: a message of raft has %d values, and one of them %d bytes or more",
+			return nil, fmt.Errorf("%w: a Raft message has %d values, and one of them %d bytes or more",
 				ErrTooLarge, s.values(), s.skip)
 		}
 	}

@@ -34,7 +34,8 @@ func (p *Peer) withSource(id string, err error) error {
 	announced, _ := netip.ParseAddrPort(p.config.Book.Address(id))
 	from, _ := p.calledFrom.Load(id)
 	if ip, ok := from.(netip.Addr); ok && err != nil && announced.Addr().IsGlobalUnicast() && ip != announced.Addr() {
-		return fmt.Errorf("%w; its last call came from %s: if that is its address now, correct its peer-advertise", err, ip)
+		return fmt.Errorf("%w; its last connection came from %s: if that is its address now, correct its "+
+			"peer-advertise", err, ip)
 	}
 	return err
 }

@@ -19,7 +19,7 @@ export async function askToBreak(name, hold, state, below, reason) {
         ? "is told within a keepalive. lockctl run then stops its command. Until then the work continues."
         : "is not told, because the hold has no session. If it is still running, it continues."),
       fact("Next", next(hold, state, below), (hold.mode === "exclusive" || hold.limit) && delay(session)),
-      fact("Token", `${hold.token}. A later holder has another one and is not touched.`)),
+      fact("Token", `${hold.token}. A later holder has a different token and is not affected.`)),
     fields: reasonField("Your reason, for the history of the lock", true, reason),
     confirm: "Break", isDangerous: true, gone: "This hold has already ended.",
     async act({ reason }) {
@@ -66,7 +66,7 @@ export function askToPromote(name, wait) {
   ask({
     title: ["Promote this request for ", path(nameText(name)), "?"],
     facts: h("dl", {}, waitInBrief(wait),
-      fact("It passes", "all ordinary requests, and none that went first before it. No hold ends.")),
+      fact("It passes", "all ordinary requests, but not earlier ones that went first. No hold is affected.")),
     fields: reasonField("Your reason, for the other waiters"),
     confirm: "Promote", gone: "This request was granted or has left the queue meanwhile.",
     async act({ reason }) {

@@ -85,5 +85,5 @@ export function describeRefusal(problem: Json, surroundings: Surroundings = {}):
   if (!conflicts) return `occupied: ${problem.detail}`;
   const texts = conflicts.map(({ ref, holders, freezes }) =>
     (freezes?.length ? describeFrozen(ref, freezes) : describeConflict(ref, holders ?? [], surroundings)));
-  return `occupied: ${texts.join("; ") || "another run had the lock when it was asked for"}`;
+  return `occupied: ${texts.join("; ") || "another run held the lock when the request arrived"}`;
 }

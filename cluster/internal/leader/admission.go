@@ -100,8 +100,8 @@ func (a *admission) report(s Shortage) {
 		a.fullUntil.Store(&until)
 	}
 	if last := a.shortUntil.Swap(&until); last == nil || now.After(*last) {
-		a.env.Logger.Warn("new holds, requests and sessions are refused, first to clients that have many: "+
-			"a member's memory is short; end some, or give that member more memory",
+		a.env.Logger.Warn("new holds, requests and sessions are refused, starting with clients that have many: "+
+			"a member's memory is short; release some, or give that member more memory",
 			"member", memberid.Display(s.Member))
 	}
 }

@@ -96,7 +96,7 @@ func (t *Term) recordFounders() error {
 	}
 	result, err := t.commitMembers(&membership.Bootstrap{IDs: founders})
 	if err == nil && result.Code != membership.Accepted {
-		t.env.Logger.Error("the members cannot change, because the first ones are not recorded",
+		t.env.Logger.Error("the members cannot change, because the initial members are not recorded",
 			"reason", result.Message)
 	}
 	return err
@@ -151,7 +151,7 @@ func (t *Term) reconcile() {
 			return
 		}
 		if failed != nil && step != logged {
-			t.env.Logger.Warn("the members do not change yet", "step", step, "error", failed)
+			t.env.Logger.Warn("the change of members is postponed", "step", step, "error", failed)
 			logged = step
 		}
 	}

@@ -95,7 +95,7 @@ func (l *Leadership) resumeTimers(t *timers) {
 		r, err := l.askRemaining(ctx, raft.ServerID(previous.Leader), timersPage{previous.Number, first})
 		if err != nil {
 			t.env.Logger.Info(
-				"timers start again with their full time: the last leader did not say what was left of them",
+				"timers restart with their full duration: the previous leader did not report their remaining time",
 				"leader", previous.Leader, "term", previous.Number, "error", err)
 			return
 		}

@@ -68,7 +68,7 @@ func (s *Waiters) Add(client string, cmd *gate.Command, queued batcher.Result, d
 		return nil, fmt.Errorf("%w: the request is queued, but the node is shutting down", env.ErrOutcomeUnknown)
 	case len(s.all) >= MaxWaiting:
 		queued.Waits.Cancel(w.request)
-		return nil, fmt.Errorf("%w: the request is queued, but the node waits for %d others already",
+		return nil, fmt.Errorf("%w: the request is queued, but the node is already waiting for %d others",
 			env.ErrOutcomeUnknown, MaxWaiting)
 	}
 	s.all[w] = struct{}{}

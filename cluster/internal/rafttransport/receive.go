@@ -23,7 +23,7 @@ func (t *Transport) listen() {
 		case rpc := <-t.Transport.Consumer():
 			if err := t.check(rpc.Command); err != nil {
 				rpc.Respond(nil, err)
-				t.env.Logger.Error("refused a message of another node", "error", err)
+				t.env.Logger.Error("refused a message from another node", "error", err)
 			} else if response := t.answerAtOnce(rpc.Command); response != nil {
 				rpc.Respond(response, nil)
 			} else {

@@ -43,7 +43,7 @@ func (r *Replica) Alive(ctx context.Context) error {
 		case err != nil && !answered:
 			return fmt.Errorf("raft's main loop does not answer: %w", err)
 		case err != nil:
-			return fmt.Errorf("log entry %d is committed and does not get applied: %w", applied+1, err)
+			return fmt.Errorf("log entry %d is committed but is not being applied: %w", applied+1, err)
 		}
 	}
 }

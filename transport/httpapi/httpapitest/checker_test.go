@@ -80,7 +80,7 @@ func TestWhatDiffersFromTheDescriptionIsFound(t *testing.T) {
 		{"a field of another code", answer(409, api.ContentProblem, problem(`"waiting":0`, `"waiting":0,"cycle":["a"]`))},
 		{"a path that does not exist, said so wrongly", answer(404, api.ContentProblem, `{"code":"not_found","status":404}`)},
 		{"a refused method without Allow", answer(405, api.ContentProblem,
-			`{"type":"urn:lockd:problem:method_not_allowed","title":"The path does not take this method","status":405,"detail":"d","code":"method_not_allowed","retryable":false,"applied":"no"}`)},
+			`{"type":"urn:lockd:problem:method_not_allowed","title":"The path does not support this method","status":405,"detail":"d","code":"method_not_allowed","retryable":false,"applied":"no"}`)},
 	} {
 		if err := checker.Check(request(t, "POST", "/v1/keys/acquire", acquire), []byte(acquire), c.got); !errors.Is(err, httpapitest.ErrMismatch) {
 			t.Errorf("%s was not found: %v", c.name, err)

@@ -109,7 +109,7 @@ func (c *connection) send(m message) {
 	select {
 	case c.queue <- append(binary.BigEndian.AppendUint16(nil, uint16(len(text))), text...):
 	default:
-		c.end(fmt.Errorf("%w: %d messages wait to be written", ErrSilent, maxQueued))
+		c.end(fmt.Errorf("%w: %d messages are waiting to be written", ErrSilent, maxQueued))
 	}
 }
 

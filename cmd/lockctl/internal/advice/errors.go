@@ -34,7 +34,9 @@ func ExplainIn(command string, err error) string {
 	case errors.Is(err, client.ErrNoLeader): // a node has answered, so the addresses are right
 		return text + "\nThe cluster has no leader. \"lockctl status\" shows which nodes are missing."
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return text + "\nIs the cluster running? Does LOCKD_ADDR (or --addr) name its client URLs? cron, sudo and systemd do not pass it on, and it wins over the addresses in credentials. \"make cluster\" starts a local cluster, and \"sudo lockd init\" an installed one."
+		return text + "\nIs the cluster running? Does LOCKD_ADDR (or --addr) name its client URLs? cron, sudo and " +
+			"systemd do not pass it on, and it overrides the addresses in credentials. \"make cluster\" starts a " +
+			"local cluster, and \"sudo lockd init\" an installed one."
 	}
 	return text
 }

@@ -92,7 +92,8 @@ func suggestion(word, likely string) string {
 
 // startHints explains why the system does not start a file that is there.
 var startHints = map[syscall.Errno]string{
-	syscall.ENOENT: "The file is there, but not what runs it: for a script, the program that its first line names, " +
+	syscall.ENOENT: "The file exists, but something that it needs is missing: " +
+		"for a script, the program that its first line names, " +
 		"which must not end with a carriage return; for a program, its C library",
 	syscall.ENOEXEC: "The first line of a script must name its interpreter, such as #!/bin/sh",
 }

@@ -78,7 +78,7 @@ func keyHint(ctx context.Context, cluster *client.Client, name string, s Subject
 		return "" // not every key is a valid reference, and a rule is for one kind
 	}
 	if len(state.Freezes) > 0 {
-		return fmt.Sprintf("keys ignore freezes, so the key %s stays open although %s",
+		return fmt.Sprintf("keys ignore freezes, so the key %s can still be locked although %s",
 			render.Name(name), render.Freeze(state.Freezes[0]))
 	}
 	isHeld := func(h api.NamedHold) bool { return h.RunID != "" }

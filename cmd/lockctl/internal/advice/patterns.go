@@ -65,7 +65,7 @@ func treeNote(name string, tree bool) string {
 	case isListOfPaths(name):
 		return "warning: " + render.Pasteable(name) + " is one name. To lock several, pass each as an argument of its own"
 	case isPattern && root == "":
-		return wildcardNote(name, "No lock covers all references: name each top one, and add --tree")
+		return wildcardNote(name, "No lock covers all references: name each top-level one, and add --tree")
 	case isPattern:
 		return "warning: there are no wildcards, so this locks only the name " + render.Pasteable(name) + ". " + advice
 	case !tree && root != "" && (strings.HasSuffix(name, "/") || strings.HasSuffix(name, "/.")):

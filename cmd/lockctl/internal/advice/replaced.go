@@ -18,7 +18,7 @@ func SayReplacedFreeze(out *render.Printer, old *api.Freeze, got *api.FreezeAnsw
 	f := got.Freeze
 	if old == nil {
 		if f.FrozenMS > time.Minute.Milliseconds() { // otherwise a retry, or the same cron line on another machine
-			out.Say("warning: this replaced the freeze %s, whose end and reason lockctl could not read", f.ID)
+			out.Say("warning: this replaced the freeze %s, whose expiry and reason lockctl could not read", f.ID)
 		}
 		return
 	}

@@ -21,7 +21,7 @@ func findMissingVotes(s *api.Status, leastVoters int) (found []Problem) {
 		case m.State == api.MemberJoining:
 			warn("if that persists, read its log", "%s is joining and has no vote yet", m.ID)
 		case m.State == api.MemberLeaving:
-			warn("stop no node until `lockctl member list` no longer has it", "%s is still leaving", m.ID)
+			warn("stop no node until `lockctl member list` no longer shows it", "%s is still leaving", m.ID)
 		case m.Replaceable:
 			warn("let its successor join: `lockctl member replace "+m.ID+"` prints a join line",
 				"%s is to be replaced, and no successor has joined", m.ID)

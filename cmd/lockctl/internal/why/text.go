@@ -95,7 +95,8 @@ func (e *Explanation) headline(on render.Screen) string {
 	case e.State == "frozen":
 		return name + " is " + on.Paint(render.Yellow, "frozen")
 	case e.State == "covered":
-		return name + " is " + on.Paint(render.Yellow, "covered") + ": " + render.Printable(render.Run(e.CoveredBy[0].RunID)) + " holds a lock of a whole tree above it"
+		return name + " is " + on.Paint(render.Yellow, "covered") + ": " +
+			render.Printable(render.Run(e.CoveredBy[0].RunID)) + " holds a tree lock above it"
 	case e.State == "delayed":
 		return name + " is " + on.Paint(render.Yellow, "closed") + " " + render.Closed(e.Holders[0])
 	case e.State == "queued" && len(e.Waiters) == 0:
@@ -129,7 +130,7 @@ func (e *Explanation) facts(h api.Hold) [][2]string {
 		rest := max(time.Until(h.EndsAt), 0).Milliseconds()
 		left = render.Span(rest) + ": it expires at " + render.Time(h.EndsAt)
 	case h.Session == "":
-		left = "no end: it has no session and stays until it is released or broken"
+		left = "no expiry: it has no session and stays until it is released or broken"
 	}
 	heard := ""
 	if h.LastHeardMS != nil {

@@ -143,7 +143,7 @@ func (l *Loader) parseMembers() error {
 			"add it, or give the right --name", l.initialCluster, c.Name)
 	case count != 1 && count != 3 && count != 5:
 		return refuse("initial-cluster", "--initial-cluster has %d members: give 1, 3 or 5, "+
-			"because an even number tolerates no more failures than one less", count)
+			"because an even number adds no fault tolerance", count)
 	case count > 1 && c.ClusterKey == "":
 		return refuse("initial-cluster", "--initial-cluster needs --cluster-key: "+
 			"make a key with 'lockd key > cluster.key' and give the same file to all nodes")

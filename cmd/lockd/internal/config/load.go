@@ -107,7 +107,7 @@ func (l *Loader) useInstalledFile(given []string) error {
 		source.Args = nil // any flag would keep the next lockd from reading the installed file
 	case l.Setup && !slices.Contains(given, "data-dir"):
 		return fmt.Errorf("the service reads %s and would not know --%s: write that setting into the file, "+
-			"or give --data-dir for a node apart from the service", installed, given[0])
+			"or give --data-dir for a separate node", installed, given[0])
 	}
 	source.Installed = l.file == installed
 	return nil

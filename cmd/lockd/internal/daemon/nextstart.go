@@ -51,7 +51,7 @@ func (d *daemon) checkHost(next *config.Config) error {
 	now, name := d.config, memberid.Name(d.member.Identity.ID)
 	switch {
 	case next.DataDir != now.DataDir && !host.IsSameFile(next.DataDir, now.DataDir):
-		return fmt.Errorf("--data-dir is %s, and the node's data are in %s", next.DataDir, now.DataDir)
+		return fmt.Errorf("--data-dir is %s, and the node's data is in %s", next.DataDir, now.DataDir)
 	case next.NameGiven && next.Name != name:
 		return fmt.Errorf("--name is %s, and the node is %s", next.Name, name)
 	}

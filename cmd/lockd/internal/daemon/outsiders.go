@@ -39,7 +39,7 @@ func (d *daemon) openGuard() *othercluster.Guard {
 
 func (d *daemon) runGuard(ctx context.Context) {
 	d.guard.Run(ctx, func(err error) {
-		d.logger.Error("cannot store whether another cluster has called", "error", err)
+		d.logger.Error("cannot record a contact from another cluster", "error", err)
 	})
 }
 
@@ -90,9 +90,9 @@ func (d *daemon) outsiderObstacles() []cluster.Obstacle {
 	if len(callers) == 0 {
 		return nil
 	}
-	called, remedy := "it is called by", keepOlderCluster+giveUpOlderCluster
+	called, remedy := "it is being contacted by", keepOlderCluster+giveUpOlderCluster
 	if d.isContested() {
-		called = "since the restore, this cluster was called by"
+		called = "since the restore, this cluster has been contacted by"
 		remedy += thenForceThaw
 	}
 	cause := fmt.Errorf("another cluster counts it as a member, and may grant the same locks: %s %s",

@@ -30,7 +30,8 @@ type outcomes struct {
 func (d *daemon) listTasks() []task {
 	last := &d.outcomes
 	tasks := []task{
-		{"snapshots", "it takes no snapshots, so its log grows", "look at its disk and its open files", d.node.SnapshotErr},
+		{"snapshots", "it is not taking snapshots, so its log is growing", "look at its disk and its open files",
+			d.node.SnapshotErr},
 		{"client_port", "its client port fails", "raise its limit of open files", last.clientPort.Err},
 		{"peer_port", "its peer port fails", "look at its disk and its open files", d.peers.Err},
 		{"socket", "its Unix socket is not served", "restart the node with systemctl",
@@ -42,11 +43,13 @@ func (d *daemon) listTasks() []task {
 		{"memory", "acquires are refused", "release locks, or give it more memory", d.checkMemory},
 	}
 	if d.process.LogErr != nil {
-		tasks = append(tasks, task{"log", "its log is not written", "look at where its stderr goes", d.process.LogErr})
+		tasks = append(tasks, task{"log", "its log is not being written", "look at where its stderr goes",
+			d.process.LogErr})
 	}
 	if d.audit != nil {
 		tasks = append(tasks, task{
-			"audit_log", "its audit log is not written", "look at that file's disk, directory and owner", d.audit.Err,
+			"audit_log", "its audit log is not being written", "look at that file's disk, directory and owner",
+			d.audit.Err,
 		})
 	}
 	if d.process.Certificate != nil {

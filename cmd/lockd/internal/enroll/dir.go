@@ -87,7 +87,7 @@ func (d *Dir) lockUnused(ctx context.Context) error {
 		return fmt.Errorf("%s has the data of %s, a member of cluster %s, so nothing was changed. %s",
 			dir, found.ID, found.Cluster, d.takeCensus(ctx, found).advice())
 	case d.isServiceRunning(): // with a directory that was moved away
-		return errors.New("a node still runs on this machine: stop it with 'systemctl stop lockd'")
+		return errors.New("a node is still running on this machine: stop it with 'systemctl stop lockd'")
 	}
 	if err := cmp.Or(d.checkNotHalfMoved(), d.checkNoLinks(), d.checkComplete(found)); err != nil {
 		return err

@@ -63,7 +63,7 @@ func (o TokenOptions) successorState(table *fsm.FSM, written time.Time, stdout i
 		fmt.Fprintln(stdout, "The jumps are not added: the clock already puts the tokens above those of earlier "+
 			"restores, and later restores could not pass them. To begin higher, use --min-token.")
 		if counters.Level() == 1 { // version 0.1.0 reads such data, and its jumps may have passed the clock
-			fmt.Fprintf(stdout, "WARNING: that does not hold for restores by lockd 0.1.0. If it has restored these "+
+			fmt.Fprintf(stdout, "WARNING: that does not apply to restores by lockd 0.1.0. If it has restored this "+
 				"data, do not thaw: begin again with --min-token %d.\n", counters.Token+o.jumps()*gate.Jump+1)
 		}
 	}
@@ -117,13 +117,13 @@ func (c clockReading) check(isTrusted bool) error {
 	case isTrusted:
 		return nil
 	case c.now.Before(c.written):
-		doubt = "before these data were written (" + utc(c.written) + ")"
+		doubt = "before this data was written (" + utc(c.written) + ")"
 	case c.now.Before(built.Add(-buildLeeway)):
 		doubt = "before this lockd was built (" + utc(built) + ")"
 	case c.now.After(built.Add(maxBuildAge)):
 		doubt = "more than ten years after this lockd was built (" + utc(built) + ")"
 	case c.now.After(latest(built, c.written).Add(maxDataAge)):
-		doubt = "more than a year after both these data and this build (" + utc(latest(built, c.written)) + ")"
+		doubt = "more than a year after both this data and this build (" + utc(latest(built, c.written)) + ")"
 	default:
 		return nil
 	}

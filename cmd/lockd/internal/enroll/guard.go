@@ -109,8 +109,9 @@ func (d *Dir) checkNoCluster(ctx context.Context, advice string) error {
 			return errInterrupted
 		}
 		if callers := port.Outsiders(); len(callers) > 0 {
-			return fmt.Errorf("%s calls this machine as a member of its cluster. A second cluster would grant the "+
-				"same locks, so nothing was changed: %s. %s", callers[len(callers)-1], advice, forceAdvice)
+			return fmt.Errorf("%s is contacting this machine as a member of its cluster. "+
+				"A second cluster would grant the same locks, so nothing was changed: %s. %s",
+				callers[len(callers)-1], advice, forceAdvice)
 		}
 	}
 	for _, r := range replies {
@@ -124,7 +125,7 @@ func (d *Dir) checkNoCluster(ctx context.Context, advice string) error {
 
 // rejoinAdvice says how a machine without data gets back into its cluster.
 func (d *Dir) rejoinAdvice() string {
-	name, last := "NAME", "here the line that it prints"
+	name, last := "NAME", "run the line that it prints here"
 	if d.config.NameGiven {
 		name = d.config.Name
 	}
@@ -132,7 +133,7 @@ func (d *Dir) rejoinAdvice() string {
 		last = "start lockd here"
 	}
 	return fmt.Sprintf("run 'lockctl member replace %s' on a member, and %s. "+
-		"If most members have lost their data, run 'lockd recover' on one that has not", name, last)
+		"If most members have lost their data, run 'lockd recover' on one that still has its data", name, last)
 }
 
 // A census says how much of a member's cluster runs.
@@ -173,10 +174,10 @@ func (c census) needsMember() bool { return c.isMajority() && 2*len(c.running) <
 // advice says what to do with the member's data, which are in the way of a command.
 func (c census) advice() string {
 	if c.isMajority() {
-		return fmt.Sprintf("Keep these data: this node and %s are a majority of their cluster. If another machine has "+
+		return fmt.Sprintf("Keep this data: this node and %s are a majority of their cluster. If another machine has "+
 			"lost its data or has created a second cluster, bring it back with 'lockctl member replace NAME' here",
 			strings.Join(c.running, " and "))
 	}
 	return "Check with 'lockctl status' and 'lockctl list' whether its cluster is in use. " +
-		"Only to give up that cluster's locks and users, stop the node and run 'lockd set-aside'"
+		"If you really want to give up that cluster's locks and users, stop the node and run 'lockd set-aside'"
 }

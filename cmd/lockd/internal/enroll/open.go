@@ -103,8 +103,8 @@ func (d *Dir) newIdentity(ctx context.Context, last *datadir.Identity, decide De
 	if err := c.ResolveAddresses(""); err != nil {
 		return nil, err
 	}
-	noCluster := fmt.Errorf("%s is empty, so that this machine belongs to no cluster: mount the volume that has the "+
-		"data. If they are lost, run 'lockctl member replace NAME' on another member. For a new cluster, "+
+	noCluster := fmt.Errorf("%s is empty, so this machine belongs to no cluster: mount the volume that has the "+
+		"data. If it is lost, run 'lockctl member replace NAME' on another member. For a new cluster, "+
 		"run 'lockd init' on the first machine and 'lockd join' on the others", c.DataDir)
 	switch {
 	case c.Source.Installed && len(c.Peer.Founders) <= 1:

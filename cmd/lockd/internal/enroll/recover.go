@@ -89,7 +89,7 @@ func (d *Dir) Recover(ctx context.Context, tokens TokenOptions, consent Consent)
 func explainReplay(dir string, err error) error {
 	for _, damage := range []error{raftstore.ErrDamaged, datadir.ErrIncomplete, fsm.ErrMalformed, cluster.ErrTableWrong} {
 		if errors.Is(err, damage) {
-			return fmt.Errorf("use another member's data or a backup, because those in %s cannot be recovered: %w",
+			return fmt.Errorf("use another member's data or a backup, because the data in %s cannot be recovered: %w",
 				dir, err)
 		}
 	}
@@ -145,9 +145,9 @@ func (d *Dir) lockSurvivor(ctx context.Context, tokens TokenOptions) (*datadir.I
 			dir, d.rejoinAdvice())
 	case isRunning:
 		if others := d.takeCensus(ctx, identity); others.isMajority() {
-			return nil, fmt.Errorf("the node in %s runs, and needs no recovery. %s", dir, others.advice())
+			return nil, fmt.Errorf("the node in %s is running, and needs no recovery. %s", dir, others.advice())
 		}
-		return nil, fmt.Errorf("the node in %s runs. If 'lockctl status' shows a leader, it needs no recovery. "+
+		return nil, fmt.Errorf("the node in %s is running. If 'lockctl status' shows a leader, it needs no recovery. "+
 			"Otherwise stop it first, as with 'systemctl stop lockd'", dir)
 	case identity.Superseded != "" && tokens.jumps() < 2:
 		return nil, fmt.Errorf("%s. If that cluster is lost, too, add --jumps 2", identity.Superseded)

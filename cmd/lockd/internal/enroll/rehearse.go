@@ -37,7 +37,7 @@ func (d *Dir) rehearse(first fsm.State) error {
 }
 
 func cannotStart(caught *applyguard.Panic) error {
-	return fmt.Errorf("this build cannot start a cluster from these data, because they hit a bug in lockd: %v. "+
+	return fmt.Errorf("this build cannot start a cluster from this data, because it hits a bug in lockd: %v. "+
 		"Nothing was changed: use a version without the bug, or restore an earlier backup (docs/TROUBLESHOOTING.md)",
 		caught.Value)
 }

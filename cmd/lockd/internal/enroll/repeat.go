@@ -69,7 +69,7 @@ func (d *Dir) repeatJoin(
 	case name != memberid.Name(identity.ID):
 		fmt.Fprintf(d.stdout, "The join line for %s was not used here: run it on that machine.\n", name)
 	default:
-		fmt.Fprintf(d.stdout, "The join line for %s was not used here. Only if the present data are damaged, "+
+		fmt.Fprintf(d.stdout, "The join line for %s was not used here. Only if the current data is damaged, "+
 			"stop the node and run 'lockd set-aside' first.\n", name)
 	}
 	return d.runningError()
@@ -122,9 +122,9 @@ func (d *Dir) confirmMember(ctx context.Context, m *Member, contact string) erro
 	if d.lock != nil {
 		return m.Book.Announce(c.Peer.Advertise)
 	}
-	fmt.Fprintln(d.stdout, "Its node runs, with the settings that it was started with. Nothing was changed.")
+	fmt.Fprintln(d.stdout, "Its node is running with its original settings. Nothing was changed.")
 	if c.Peer.Advertise != known {
-		fmt.Fprintf(d.stdout, "Warning: its node runs with the address %s. To change that to %s, "+
+		fmt.Fprintf(d.stdout, "Warning: its node is running with the address %s. To change that to %s, "+
 			"stop the node and run this command again.\n", known, c.Peer.Advertise)
 	}
 	return nil

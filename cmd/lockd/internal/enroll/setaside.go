@@ -37,10 +37,10 @@ func (d *Dir) SetAside(ctx context.Context) error {
 	err := d.lockOnly()
 	if errors.Is(err, datadir.ErrInUse) || err == nil && d.isServiceRunning() {
 		if others.needsMember() {
-			return fmt.Errorf("the node in %s runs, so nothing was moved. %s", dir, others.advice())
+			return fmt.Errorf("the node in %s is running, so nothing was moved. %s", dir, others.advice())
 		}
-		return fmt.Errorf("the node in %s runs, so nothing was moved: stop it first, as with 'systemctl stop lockd'",
-			dir)
+		return fmt.Errorf("the node in %s is running, so nothing was moved: stop it first, "+
+			"as with 'systemctl stop lockd'", dir)
 	}
 	if err != nil {
 		return err
@@ -73,11 +73,11 @@ func (d *Dir) SetAside(ctx context.Context) error {
 	undo := fmt.Sprintf(`undo this and start the node: sudo sh -c 'mv "%s"/* "%s"'`, folder, dir)
 	switch {
 	case others.needsMember():
-		fmt.Fprintf(d.stdout, "WARNING: without these data, the running members (%s) are not a majority. Unless you "+
+		fmt.Fprintf(d.stdout, "WARNING: without this data, the running members (%s) are not a majority. Unless you "+
 			"give that cluster up, %s\n", strings.Join(others.running, ", "), undo)
 	case isResumed && len(others.running) == 0:
 		fmt.Fprintf(d.stdout, "WARNING: after the interruption, lockd cannot tell whether the other members need "+
-			"these data. If 'lockctl status' there shows no leader and you want to keep that cluster, %s\n", undo)
+			"this data. If 'lockctl status' there shows no leader and you want to keep that cluster, %s\n", undo)
 	}
 	fmt.Fprintln(d.stdout, "This machine can now join or create a cluster. Delete that folder when you are sure.")
 	return nil

@@ -107,24 +107,24 @@ type Limits struct {
 // New returns the limits of a node, and registers their metrics.
 func New(config Config) (*Limits, error) {
 	const later = "; try again after the time in Retry-After"
-	const tooManyReads = "too many reads run at the same time" + later
+	const tooManyReads = "too many reads are in progress" + later
 	const tooManyChecks = "too many tokens from your address are being checked" + later
 	log := newLimitLog(config.Logger)
 	lists := limiter.New(maxLists, maxClientLists)
 	l := &Limits{
 		Requests: newQuota(log, "requests", 2*config.MaxConnections,
-			"too many requests of this client wait for answers; wait for some, or try another node"),
+			"this client has too many pending requests; wait for responses, or try another node"),
 		Streams: newQuota(log, "streams", min(maxStreams, (config.MaxConnections+3)/4),
-			"the node serves as many streams as it can; try another node"),
+			"the node has reached its limit of streams; try another node"),
 		EventStreams: newQuota(log, "event streams", maxEventStreams,
-			"the node serves as many event streams as it can; try another node"),
+			"the node has reached its limit of event streams; try another node"),
 		Renewals: newQuota(log, "renewals", maxRenewals,
 			"too many requests with a short ttl wait at this node, which must keep their sessions alive; "+
 				"send a longer ttl, or open one session for all of them"),
 		Reads: &Limit{units: limiter.New(maxCalls, maxClientCalls), wait: callWait, refusal: tooManyReads},
 		Keepalives: &Limit{
 			units: limiter.New(maxCalls, maxClientCalls), wait: callWait,
-			refusal: "too many keepalives of this client wait for answers; " +
+			refusal: "this client has too many pending keepalives; " +
 				"send many ids in one POST /v1/sessions/keepalive",
 		},
 		TokenChecks: &Limit{

@@ -18,7 +18,7 @@ func NodeProblem(err error, cmd *gate.Command) *api.Problem {
 		return unknownOutcome(cmd)
 	case errors.Is(err, cluster.ErrStalled):
 		return api.NewProblem(api.CodeNoLeader,
-			"the leader commits nothing, probably because disks have stalled (see `lockctl status`); "+
+			"the leader cannot commit, probably because disks have stalled (see `lockctl status`); "+
 				"nothing was changed, so try again later")
 	case errors.Is(err, cluster.ErrNoLeader):
 		return api.NewProblem(api.CodeNoLeader,

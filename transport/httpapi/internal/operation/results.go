@@ -372,6 +372,6 @@ func forbiddenCommand(op *Operation, r *gate.Result) *api.Problem {
 			"because the token that it was sent with was revoked; acquire again with a new seq")
 	}
 	return problem.ForbiddenTo(user, fmt.Sprintf(
-		"the user %s may lock nothing, and so may open no session; "+
+		"the user %s has no lock permission, and so cannot open a session; "+
 			"an admin changes the rules with `lockctl user set %[1]s`", problem.UserName(user)))
 }

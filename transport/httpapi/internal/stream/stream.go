@@ -115,7 +115,7 @@ func (s *stream) run() {
 	})()
 	defer s.config.WatchCaller(s.client, func() {
 		s.close(websocket.StatusPolicyViolation,
-			"the stream has no valid token any more; open another with a new token")
+			"the stream's token is no longer valid; open another with a new token")
 	})()
 	var writer sync.WaitGroup
 	writer.Go(s.write)
@@ -261,7 +261,7 @@ func (s *stream) admit(q *request, r *api.StreamRequest) *api.Problem {
 	s.mu.Unlock()
 	if full {
 		return api.NewProblem(api.CodeOverloaded,
-			"too many requests of this stream are not answered yet; wait for answers, or open another stream")
+			"this stream has too many pending requests; wait for responses, or open another stream")
 	}
 	var p *api.Problem
 	if q.route, q.op, p = s.config.Decode(s.client, s.agent, r); p != nil {
@@ -274,10 +274,10 @@ func (s *stream) admit(q *request, r *api.StreamRequest) *api.Problem {
 	defer s.mu.Unlock()
 	if len(s.waiting) >= api.MaxStreamWaiting {
 		return api.NewProblem(api.CodeOverloaded,
-			"too many requests of this stream wait for locks; wait for answers, or open another stream")
+			"too many requests on this stream are waiting for locks; wait for responses, or open another stream")
 	}
 	if _, taken := s.waiting[q.id]; taken {
-		return problem.BadField("id", "is that of a request that still waits; use another id")
+		return problem.BadField("id", "belongs to a request that is still waiting; use another id")
 	}
 	renewals, p := s.config.Limits.Renewals.Acquire(s.ctx, s.client, q.op.Renewals())
 	if p == nil {

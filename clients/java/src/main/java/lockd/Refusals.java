@@ -39,7 +39,7 @@ final class Refusals {
         } else if (problem.has("key")) {
             return describeConflict("key " + problem.text("key"), problem.objects("holders"), false, Json.EMPTY);
         } else if (problem.objects("conflicts").isEmpty()) {
-            return "another run had the lock when it was asked for";
+            return "another run held the lock when the request arrived";
         }
         return problem.objects("conflicts").stream().map(conflict -> {
             String ref = conflict.text("ref");
