@@ -79,7 +79,7 @@ func acquireFlags() []acquireFlag {
 		{inHold, &cli.DurationFlag{Name: "for", DefaultText: "until it is released",
 			Usage: "let the cluster release it `DURATION` after the grant, such as 2h or 3d"}},
 		{inHold, &cli.BoolFlag{Name: "extend",
-			Usage: "expire your hold --for from now; without --for, never"}},
+			Usage: "set the expiry of your hold with --for, or remove it without --for"}},
 		{inAll, &cli.BoolFlag{Name: "first",
 			Usage: "go ahead of the waiting requests; requires --reason and break permission"}},
 		{inRun | inHold | inLock, &cli.StringSliceFlag{Name: "through", KeepSpace: true,

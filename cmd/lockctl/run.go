@@ -143,7 +143,7 @@ func (a *app) runOptions(c *cli.Context) (*run.Options, error) {
 		ContinueWhenLost: c.String("on-lost") == "continue",
 		StatusFile:       c.String("status-file"), Verbose: c.Bool("verbose"),
 		KeepOnFailure: c.Duration("keep-on-failure"), KeepOn: parseExitCodes(c.String("keep-on")),
-		Where: whereOf(c), IsHotfix: c.IsSet("through"),
+		Where: whereOf(c), IsHotfix: c.IsSet("through"), IsLatest: c.Bool("latest"),
 	}
 	var err error
 	if o.Policy, err = policyOf(c, run.DefaultKillAfter(o.TTL)); err != nil {

@@ -91,6 +91,9 @@ func TestAClusterIsRestoredFromOneFileAndNothingRepeats(t *testing.T) {
 	if _, said := ctl.run(69, "run", "x", "--", "true"); !strings.Contains(said, "lockctl thaw") {
 		t.Errorf("run says %s", said)
 	}
+	if out, _ := ctl.run(0, "why", "x"); strings.Contains(out, "is free") || !strings.Contains(out, "lockctl thaw") {
+		t.Errorf("why says %s", out)
+	}
 	if _, said := ctl.run(0, "thaw", "--now"); !strings.Contains(said, "leased") || !strings.Contains(said, "does not know") {
 		t.Errorf("thaw says %s", said)
 	}
@@ -146,6 +149,9 @@ func TestOldMembersStopAfterARecovery(t *testing.T) {
 	c.StartAll()
 	thawed := time.Now()
 	newTool(t, c).run(0, "thaw")
+	if out, _ := newTool(t, c).run(0, "why", "x"); strings.Contains(out, "lockctl thaw") {
+		t.Errorf("after the thaw, why says %s", out)
+	}
 	c.Leader().Kill()
 	c.Await(time.Minute, "grants begin", func() bool { s, err := c.Leader().Status(); return err == nil && !s.Frozen })
 	k = k.only(c.Leader())

@@ -130,7 +130,7 @@ async function stillRunning({ ref }, consistency) {
     const [known, keys] = await Promise.all([isKnown(ref), keysInUse(ref)]);
     if (!known) return keys;
     const isAllClear = !consistency && !keys && persistent_count === 0;
-    return [h("p", {}, h("b", { class: isAllClear && "good" }, "No job runs here."),
+    return [h("p", {}, h("b", { class: isAllClear && "good" }, "No jobs are running here."),
       consistency && " Without a leader, this may be out of date.",
       persistent_count > 0 &&
         ` Holds without a session: ${number(persistent_count)}. Their owners may still be at work.`), keys];

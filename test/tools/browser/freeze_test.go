@@ -41,12 +41,12 @@ func TestOneUserFreezesAndAColleagueExtendsAndUnfreezes(t *testing.T) {
 	b.sees("#attention", `^Frozen prod moving disks · anna · \d.* left$`)
 	b.look("freeze")
 	c.release("prod/api", "ci-1")
-	b.sees("#lock", "No job runs here")
+	b.sees("#lock", "No jobs are running here")
 
 	b.signIn(c, "dev", "lock prod/*", "search=prod/unused")
 	b.sees("#list", "^prod is frozen: moving disks .* has no lock of its own")
 	b.show("ref=prod/api")
-	b.sees("#lock", "Frozen prod .* No job runs here. Waiting: 1 .* waits for the freeze of prod ") // and no "Covered by"
+	b.sees("#lock", "Frozen prod .* No jobs are running here. Waiting: 1 .* waits for the freeze of prod ") // and no "Covered by"
 	b.look("frozen-waiter")
 	b.show("ref=prod")
 	b.sees("#lock", "only its tree locks and freezes.* moving disks .* unfreeze it, you need break prod")

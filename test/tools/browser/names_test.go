@@ -32,7 +32,7 @@ func TestAFreezeOfAnUnknownNameIsNeverGreen(t *testing.T) {
 
 	n.post("/v1/freezes/set", `{"ref":"staging","reason":"INC-7"}`)
 	b.show("ref=staging")
-	b.sees("#lock .alarm, #lock .good", "^No job runs here.$")
+	b.sees("#lock .alarm, #lock .good", "^No jobs are running here.$")
 	n.post("/v1/keys/acquire", `{"key":"staging/web","run_id":"old-script"}`)
 	b.sees("#lock .good, #lock p.warn", "^Keys are not covered, such as staging/web.$")
 

@@ -50,7 +50,7 @@ func conflictsText(conflicts []api.Conflict, describe func(api.Conflict) string)
 	text := render.Joined(reasons, "; ")
 	// If a name is only busy, the request may be for a pool, and must not be sent to a broken device.
 	if len(freezes) > 0 && !hasBusy {
-		text += "\nFor a hotfix, add " + ThroughFlags(freezes)
+		text += "\nFor a hotfix, add " + ThroughFlags(freezes) + " --reason WHY"
 	}
 	return text
 }
@@ -122,11 +122,11 @@ func moreLine(count int) string {
 func StillRunning(work *api.Work) string {
 	switch {
 	case work.RunningCount > 0:
-		return "work still runs in " + render.Name(work.Ref) + ":" + holdLines(work.Running, work.RunningCount)
+		return "work is still running in " + render.Name(work.Ref) + ":" + holdLines(work.Running, work.RunningCount)
 	case work.Partial:
-		return render.Name(work.Ref) + " has too many holds to tell whether work still runs"
+		return render.Name(work.Ref) + " has too many holds to tell whether work is still running"
 	}
-	return "no job runs in " + render.Name(work.Ref)
+	return "no jobs are running in " + render.Name(work.Ref)
 }
 
 // StillHeld lists the persistent holds of work, after a newline. It is empty if there are none.
@@ -149,7 +149,7 @@ func StillBlocked(ctx context.Context, cluster *client.Client, ref string) (text
 		return "", false, err
 	}
 	lines := freezeLines(list.Freezes) + holdLines(work.Persistent, work.PersistentCount)
-	if s, err := cluster.Status(ctx); err == nil && s.Frozen {
+	if Restored(ctx, cluster) != nil {
 		lines += "\n  the cluster is restored and not yet thawed\n    sudo lockctl thaw"
 	}
 	text = render.Name(ref) + " is open"
@@ -160,6 +160,18 @@ func StillBlocked(ctx context.Context, cluster *client.Client, ref string) (text
 		text += "\nThese jobs run there now:" + holdLines(work.Running, work.RunningCount)
 	}
 	return text, len(list.Freezes) > 0, nil
+}
+
+// Restored returns the status of a restored cluster that grants nothing yet. It returns nil for any other
+// cluster, and if it cannot read the status in time.
+func Restored(ctx context.Context, cluster *client.Client) *api.Status {
+	ctx, cancel := context.WithTimeout(ctx, lookupTime)
+	defer cancel()
+	status, err := cluster.Status(ctx)
+	if err != nil || !status.Frozen {
+		return nil
+	}
+	return status
 }
 
 // SayFreezes lists the freezes that meet ref, or with "" all, below a heading. Without any, it says nothing.

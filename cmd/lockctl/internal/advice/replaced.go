@@ -57,9 +57,9 @@ func isShortened(old, end time.Time) bool {
 
 func endText(end time.Time) string {
 	if end.IsZero() {
-		return "no end"
+		return "no expiry"
 	}
-	return "its end at " + render.Time(end)
+	return "an expiry at " + render.Time(end)
 }
 
 // SayLostRules lists the rules of old that are not among those typed.

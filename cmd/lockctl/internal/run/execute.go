@@ -239,10 +239,13 @@ func (x *execution) runLocked(ctx context.Context, process *supervise.Process) e
 func (x *execution) releaseAfter(ctx context.Context, outcome supervise.Outcome) error {
 	code := outcome.ExitCode()
 	// Without a witness, as on macOS, the supervisor may have finished before it heard of the signal.
-	if got, ok := errors.AsType[exit.Interrupted](context.Cause(ctx)); ok && got.Signal != syscall.SIGHUP {
+	got, wasSignalled := errors.AsType[exit.Interrupted](context.Cause(ctx))
+	if wasSignalled && got.Signal != syscall.SIGHUP {
 		outcome.Cancelled = true
 	}
-	if code == exit.OK && outcome.Cancelled && x.guard.Err() == nil {
+	// After a HUP, a job that has stopped early cannot be told from one that has reloaded and finished.
+	mayBeUnfinished := outcome.Cancelled || wasSignalled
+	if code == exit.OK && mayBeUnfinished && x.guard.Err() == nil {
 		x.abandon(ctx)
 		x.Out.Say("%s", advice.NoSuccess(x.Command[0], "the job was interrupted by a signal before it exited with 0"))
 		return nil

@@ -65,6 +65,9 @@ func (x *execution) notGranted(p *api.Problem, text string) error {
 	case p.Code == api.CodeSuperseded && looksSuccessful:
 		x.Out.Say("warning: %s did not run, but -E 0 makes this job look successful. "+
 			"The newer job may still fail or be cancelled, so do not use -E 0 with --latest", x.Command[0])
+	case x.IsLatest && looksSuccessful:
+		x.Out.Say("warning: %s did not run, but -E 0 makes this job look successful. "+
+			"It may also have replaced an older job, so do not use -E 0 with --latest", x.Command[0])
 	}
 	return exit.With(x.ExitCodeIfOccupied, errors.New(text))
 }

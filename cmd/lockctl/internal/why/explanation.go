@@ -25,7 +25,7 @@ type Explanation struct {
 	Key  *api.KeyState  `json:"key,omitempty"`
 	Lock *api.LockState `json:"lock,omitempty"`
 	// State is free, held, delayed (by a lock delay or min_hold), frozen, covered (by a tree lock above) or
-	// queued (not held, but others wait before you).
+	// queued (not held, but others wait before you). Until a restored cluster grants locks, its free names are frozen.
 	State string `json:"state"`
 	// Above lists requests for a whole tree above the reference. New requests below
 	// wait behind them.
@@ -47,6 +47,8 @@ type Explanation struct {
 
 	// nested are the waiting runs of a Circle that passes through nested runs.
 	nested []*api.RunState
+	// restored is the cluster's status if a restore is all that blocks the name.
+	restored *api.Status
 }
 
 // TreeRequest is a waiting request for the whole tree at Ref.
@@ -119,11 +121,22 @@ func Explain(
 	if e.Circle == nil {
 		e.findNestedCircle(ctx, r)
 	}
+	e.findRestore(ctx, r)
 	e.Next = e.Steps()
 	if e.State == "free" {
 		return e, e.hintOtherKind(ctx, r)
 	}
 	return e, nil
+}
+
+// findRestore keeps a name from being called free while a restored cluster grants nothing.
+func (e *Explanation) findRestore(ctx context.Context, r reader) {
+	if e.State != "free" {
+		return
+	}
+	if status := advice.Restored(ctx, r.cluster); status != nil {
+		e.State, e.restored = "frozen", status
+	}
 }
 
 // isInTheWay reports whether a request keeps later ones from a name that is not frozen.
@@ -221,6 +234,10 @@ func findPath(runs []*api.RunState, waitsFor func(*api.RunState) []runKey) []run
 func (e *Explanation) Steps() []Step {
 	name := e.Kind.Flag() + render.Pasteable(e.Name)
 	switch take := (Step{"lockctl run " + name + " -- CMD", "take it"}); {
+	case e.restored != nil && e.restored.Thawing:
+		return []Step{{"lockctl status", "see whether grants have begun"}}
+	case e.restored != nil:
+		return []Step{{"sudo lockctl thaw", "let the cluster grant locks again"}}
 	case e.isGroup():
 		return []Step{{"lockctl run --select " + name + " -- CMD", "get one of them"}, {"lockctl resource list " + name, "see all"}}
 	case e.InUseBelow > 0:
@@ -244,7 +261,7 @@ func (e *Explanation) Steps() []Step {
 		if h.RunID != "" {
 			all = append(all, Step{advice.BreakCommand(e.Entry, h, "WHY"), "take it away from " + h.RunID + ", if that is dead"})
 		} else if !h.MinHoldUntil.IsZero() {
-			all = append(all, Step{advice.BreakCommand(e.Entry, h, "WHY"), "open it now"})
+			all = append(all, Step{advice.BreakCommand(e.Entry, h, "WHY"), "unblock it now"})
 		}
 	}
 	if len(e.Waiters) > 0 && e.Waiters[0].Request != 0 {
@@ -279,7 +296,7 @@ func (e *Explanation) runStep() Step {
 			return Step{command, "take a free slot"}
 		}
 	}
-	return Step{command, fmt.Sprintf("wait for it, as number %d of the queue", e.WaiterCount+1)}
+	return Step{command, fmt.Sprintf("wait for it, in place %d of the queue", e.WaiterCount+1)}
 }
 
 // hintOtherKind helps somebody who confuses keys and references.

@@ -86,6 +86,11 @@ func moreText(count int) string {
 func (e *Explanation) headline(on render.Screen) string {
 	name := string(e.Kind) + " " + render.Name(e.Name)
 	switch {
+	case e.restored != nil && e.restored.Thawing:
+		return name + " is " + on.Paint(render.Yellow, "blocked") +
+			": the cluster is thawing, and grants begin when the longest TTL has expired"
+	case e.restored != nil:
+		return name + " is " + on.Paint(render.Yellow, "blocked") + ": the cluster is restored and not yet thawed"
 	case e.isGroup():
 		return "the resources below " + render.Name(e.Name) + ": " + Counts(e.Resources)
 	case e.InUseBelow > 0:

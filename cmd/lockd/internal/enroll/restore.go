@@ -46,7 +46,7 @@ func (d *Dir) Restore(ctx context.Context, path string, tokens TokenOptions) err
 	fmt.Fprintf(d.stdout, "Restored the backup of %s. Holds: %d. Users: %d.\n",
 		info.TakenAt.Format(time.RFC3339), info.Holds, info.Users)
 	if d.config.ClusterKey == "" {
-		fmt.Fprintln(d.stdout, "The users' tokens still work, but the cluster has a new authority: "+
+		fmt.Fprintln(d.stdout, "The users' tokens still work, but the cluster has a new CA: "+
 			"give it to their credentials with 'lockctl user refresh FILE'.")
 	}
 	return d.printRestored(identity, first, usualNames(identity.ID))
