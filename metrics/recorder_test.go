@@ -9,11 +9,12 @@ import (
 
 	"lockd/fsm"
 	"lockd/gate"
+	"lockd/internal/tabletest"
 )
 
 func TestTheRecorderKeepsAnHourOfSamplesAndADayOfElections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, table := NewRecorder(prometheus.NewRegistry(), time.Now), gate.New()
+		r, table := NewRecorder(prometheus.NewRegistry(), time.Now), tabletest.New()
 		go r.Run(t.Context(), func() gate.Size { return gate.Size{} })
 		apply := func(op gate.Op, replayed bool) {
 			r.Applied(&fsm.Applied{Outcomes: []gate.Outcome{table.Apply(&gate.Command{Op: op}, gate.Wall(time.Now().UnixMilli()))}}, replayed)

@@ -18,6 +18,7 @@ import (
 	"lockd/cluster"
 	"lockd/fsm/access"
 	"lockd/gate"
+	"lockd/internal/tabletest"
 	"lockd/transport/httpapi"
 )
 
@@ -26,7 +27,7 @@ import (
 type tableNode struct {
 	*cluster.Node
 	mu    sync.Mutex
-	table *gate.Table
+	table tabletest.Table
 	index uint64
 }
 
@@ -52,7 +53,7 @@ func (n *tableNode) Leader() (name, clientURL string, term uint64, known bool) {
 // BenchmarkAcquireAndRelease is one acquire and one release, without a network.
 func BenchmarkAcquireAndRelease(b *testing.B) {
 	config := httpapi.DefaultConfig()
-	config.Node, config.NodeName = &tableNode{table: gate.New()}, "n1"
+	config.Node, config.NodeName = &tableNode{table: tabletest.New()}, "n1"
 	server, err := httpapi.New(config)
 	if err != nil {
 		b.Fatal(err)
@@ -79,7 +80,7 @@ func BenchmarkAcquireAndRelease(b *testing.B) {
 // messages that answer them, over loopback.
 func BenchmarkStreamMessage(b *testing.B) {
 	config := httpapi.DefaultConfig()
-	config.Node, config.NodeName = &tableNode{table: gate.New()}, "n1"
+	config.Node, config.NodeName = &tableNode{table: tabletest.New()}, "n1"
 	server, err := httpapi.New(config)
 	if err != nil {
 		b.Fatal(err)

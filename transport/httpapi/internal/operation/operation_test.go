@@ -9,12 +9,13 @@ import (
 	"lockd/api"
 	"lockd/cluster"
 	"lockd/gate"
+	"lockd/internal/tabletest"
 	"lockd/transport/httpapi/internal/readmodel"
 )
 
 func TestAQueryThatTheLeaderDoesNotKnowHasNoAnswer(t *testing.T) {
 	read := NewReader(time.Now)
-	view := gate.New().Snapshot()
+	view := tabletest.New().Snapshot()
 	for _, asked := range []string{"", "{", `{"op":"of a newer version"}`} {
 		if got := read(view, 1, nil, []byte(asked)); len(got) != 0 {
 			t.Errorf("%s: %q", asked, got)
@@ -49,7 +50,7 @@ func TestTheBytesOfAQueryAndOfItsAnswerStay(t *testing.T) {
 		t.Errorf("the query is %s", got)
 	}
 	const answer = "\x00\xc8{\"valid\":false,\"current\":[],\"highest\":0}"
-	if got := NewReader(time.Now)(gate.New().Snapshot(), 1, nil, []byte(encoded)); string(got) != answer {
+	if got := NewReader(time.Now)(tabletest.New().Snapshot(), 1, nil, []byte(encoded)); string(got) != answer {
 		t.Errorf("the answer is %q", got)
 	}
 }

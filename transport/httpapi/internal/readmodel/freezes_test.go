@@ -6,10 +6,11 @@ import (
 	"time"
 
 	"lockd/gate"
+	"lockd/internal/tabletest"
 )
 
 func TestAnOverviewOfTooManyFreezesStillFindsThoseOfAName(t *testing.T) {
-	table := gate.New()
+	table := tabletest.New()
 	apply := func(op gate.Op) { table.Apply(&gate.Command{Op: op}, 1) }
 	freeze := func(ref string) {
 		apply(&gate.SetFreeze{Name: gate.Name{Kind: gate.Reference, Text: ref}, ID: "a", Reason: "why"})
