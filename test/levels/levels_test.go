@@ -44,7 +44,11 @@ func TestPin(t *testing.T) {
 }
 
 func TestBusyLogsDoWhatTheyDidInEachRelease(t *testing.T) {
-	for _, release := range real.Releases {
+	releases := real.Releases
+	if testing.Short() {
+		releases = releases[len(releases)-1:]
+	}
+	for _, release := range releases {
 		pinned, err := os.ReadFile(pinnedFile(release))
 		if err != nil {
 			t.Fatalf(`%v: run "make pin"`, err)
