@@ -90,7 +90,8 @@ func run(env []string, command ...string) (string, error) {
 func (r *release) compile(system, arch string) (string, error) {
 	folder := filepath.Join(r.work, system+"_"+arch)
 	env := []string{"CGO_ENABLED=0", "GOFLAGS=", "GOAMD64=v1", "GOOS=" + system, "GOARCH=" + arch}
-	build := []string{"go", "build", "-trimpath", "-buildvcs=true", "-ldflags=-s -w -X main.version=" + r.version, "-o", folder + "/"}
+	build := []string{"go", "build", "-trimpath", "-gcflags=all=-dwarf=false", "-buildvcs=true",
+		"-ldflags=-s -w -X main.version=" + r.version, "-o", folder + "/"}
 	_, err := run(env, append(build, "-tags=urfave_cli_no_docs", "./cmd/lockctl")...)
 	if err == nil && system == "linux" {
 		_, err = run(env, append(build, "./cmd/lockd")...)

@@ -130,7 +130,7 @@ func TestARenamedModuleCanBeFetched(t *testing.T) {
 	sh(t, `mkdir -p "${1%/*}"; echo $2 >"${1%/*}/list"; echo "{\"Version\":\"$2\"}" >"$1.info"; cp "$3/go.mod" "$1.mod"`, files, renamed.Version, clone)
 	must(t, os.WriteFile(files+".zip", zipped.Bytes(), 0o644))
 	out := sh(t, `cd "$1"; mkdir user; cd user
-		export GOPROXY="file://$2,file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)" GOMODCACHE="$1/cache" GOSUMDB=off GOFLAGS='-modcacherw -trimpath' CGO_ENABLED=0
+		export GOPROXY="file://$2,file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)" GOMODCACHE="$1/cache" GOSUMDB=off GOFLAGS="-modcacherw $GOFLAGS" CGO_ENABLED=0
 		go mod init user
 		echo "package main; import \"$3/client\"; func main() { println(client.DefaultTTL.String()) }" >main.go
 		GOPROXY=${GOPROXY%%,*} go mod download "$3@$4"

@@ -127,7 +127,9 @@ build() {
 	bin=${LOCAL_CLUSTER_BIN:-$root/bin}
 	if [[ -z ${LOCAL_CLUSTER_BIN:-} ]]; then
 		command -v go >/dev/null || fail "Go is needed to build lockd: see https://go.dev/dl"
-		(cd "$root" && mkdir -p bin && CGO_ENABLED=0 go build -trimpath -o bin/ ./cmd/lockd ./cmd/lockctl) || fail "the build failed"
+		(cd "$root" && mkdir -p bin &&
+			CGO_ENABLED=0 go build -trimpath -gcflags=all=-dwarf=false -o bin/ ./cmd/lockd ./cmd/lockctl) ||
+			fail "the build failed"
 	fi
 	[[ -x $bin/lockd ]] || fail "there is no lockd in $bin"
 }
