@@ -36,6 +36,9 @@ run that waits for a pool, it shows who holds each reference of that pool.
 				_, err := io.WriteString(a.out.Stdout, e.Text(a.out.Screen))
 				return err
 			}
+			if note := e.RestoreNote(); note != "" {
+				a.out.Say("warning: %s", note)
+			}
 			return a.out.Print(e, render.NameTable(e.Entry))
 		}),
 	}

@@ -91,9 +91,7 @@ func TestAClusterIsRestoredFromOneFileAndNothingRepeats(t *testing.T) {
 	if _, said := ctl.run(69, "run", "x", "--", "true"); !strings.Contains(said, "lockctl thaw") {
 		t.Errorf("run says %s", said)
 	}
-	if out, _ := ctl.run(0, "why", "x"); strings.Contains(out, "is free") || !strings.Contains(out, "lockctl thaw") {
-		t.Errorf("why says %s", out)
-	}
+	whyNamesTheRestore(t, ctl)
 	if _, said := ctl.run(0, "thaw", "--now"); !strings.Contains(said, "leased") || !strings.Contains(said, "does not know") {
 		t.Errorf("thaw says %s", said)
 	}
@@ -105,6 +103,21 @@ func TestAClusterIsRestoredFromOneFileAndNothingRepeats(t *testing.T) {
 	}
 	ctl.run(0, "run", "--where", "os=android", "lab", "--", "true")
 	c.AwaitEqualTables(10*time.Second, c.Nodes...)
+}
+
+// whyNamesTheRestore needs a cluster that is not yet thawed, in which x is free and the key "kept" is held.
+func whyNamesTheRestore(t *testing.T, ctl *tool) {
+	t.Helper()
+	if out, _ := ctl.run(0, "why", "x"); strings.Contains(out, "is free") || !strings.Contains(out, "lockctl thaw") {
+		t.Errorf("why says %s", out)
+	}
+	if out, _ := ctl.run(0, "why", "--key", "kept"); !strings.Contains(out, "is held") ||
+		!strings.Contains(out, "lockctl thaw") {
+		t.Errorf("of a held key, why says %s", out)
+	}
+	if _, said := ctl.run(0, "why", "x", "-o", "plain"); !strings.Contains(said, "lockctl thaw") {
+		t.Errorf("why -o plain says %s", said)
+	}
 }
 
 func TestOldMembersStopAfterARecovery(t *testing.T) {

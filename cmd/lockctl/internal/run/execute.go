@@ -232,11 +232,12 @@ func (x *execution) runLocked(ctx context.Context, process *supervise.Process) e
 		return exit.Silent(exit.MaxHold)
 	}
 	x.detail("%s ended with %d, %s before the end of the lease", x.Command[0], code, render.Span(margin.Milliseconds()))
-	return x.releaseAfter(ctx, outcome)
+	return x.releaseAfter(ctx, process)
 }
 
 // releaseAfter releases the lock of a CMD that lockctl has not stopped itself, and returns lockctl's exit code.
-func (x *execution) releaseAfter(ctx context.Context, outcome supervise.Outcome) error {
+func (x *execution) releaseAfter(ctx context.Context, process *supervise.Process) error {
+	outcome := process.Outcome()
 	code := outcome.ExitCode()
 	// Without a witness, as on macOS, the supervisor may have finished before it heard of the signal.
 	got, wasSignalled := errors.AsType[exit.Interrupted](context.Cause(ctx))
@@ -246,8 +247,13 @@ func (x *execution) releaseAfter(ctx context.Context, outcome supervise.Outcome)
 	// After a HUP, a job that has stopped early cannot be told from one that has reloaded and finished.
 	mayBeUnfinished := outcome.Cancelled || wasSignalled
 	if code == exit.OK && mayBeUnfinished && x.guard.Err() == nil {
+		because := "the job was interrupted by a signal before it exited with 0"
+		if !outcome.Cancelled {
+			because = "the job got a HUP, and may have stopped early. To ignore HUP, start lockctl with nohup"
+		}
 		x.abandon(ctx)
-		x.Out.Say("%s", advice.NoSuccess(x.Command[0], "the job was interrupted by a signal before it exited with 0"))
+		x.Out.Say("%s", advice.NoSuccess(x.Command[0], because))
+		process.SayRest()
 		return nil
 	}
 	f := x.failure(code, fmt.Sprint("exited with ", code))

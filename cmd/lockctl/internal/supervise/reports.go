@@ -68,9 +68,16 @@ func (p *Process) Rest() string {
 
 // SayRestOfFailure names the Rest of a command that has failed. It is for a caller that does not stop them.
 func (p *Process) SayRestOfFailure() {
-	if code := p.Outcome().ExitCode(); code != 0 && p.rest != "" {
+	if p.Outcome().ExitCode() != 0 {
+		p.SayRest()
+	}
+}
+
+// SayRest warns that the Rest, if there is any, may overlap the next job.
+func (p *Process) SayRest() {
+	if rest := p.Rest(); rest != "" {
 		p.config.Say("%s exited with %d, and these still run: %s. The next job may start while they run. "+
-			"To wait for them, add --wait-all", p.config.Args[0], code, p.rest)
+			"To wait for them, add --wait-all", p.config.Args[0], p.Outcome().ExitCode(), rest)
 	}
 }
 

@@ -47,7 +47,7 @@ type Explanation struct {
 
 	// nested are the waiting runs of a Circle that passes through nested runs.
 	nested []*api.RunState
-	// restored is the cluster's status if a restore is all that blocks the name.
+	// restored is the status of a restored cluster that grants nothing yet, or nil.
 	restored *api.Status
 }
 
@@ -121,7 +121,10 @@ func Explain(
 	if e.Circle == nil {
 		e.findNestedCircle(ctx, r)
 	}
-	e.findRestore(ctx, r)
+	e.restored = advice.Restored(ctx, r.cluster)
+	if e.restored != nil && e.State == "free" {
+		e.State = "frozen"
+	}
 	e.Next = e.Steps()
 	if e.State == "free" {
 		return e, e.hintOtherKind(ctx, r)
@@ -129,14 +132,20 @@ func Explain(
 	return e, nil
 }
 
-// findRestore keeps a name from being called free while a restored cluster grants nothing.
-func (e *Explanation) findRestore(ctx context.Context, r reader) {
-	if e.State != "free" {
-		return
+// RestoreNote says why a restored cluster grants nothing yet. It is empty for any other cluster.
+func (e *Explanation) RestoreNote() string {
+	switch {
+	case e.restored == nil:
+		return ""
+	case e.restored.Thawing:
+		return "the cluster is thawing, and grants no lock until the longest TTL has expired"
 	}
-	if status := advice.Restored(ctx, r.cluster); status != nil {
-		e.State, e.restored = "frozen", status
-	}
+	return "the cluster is restored, and grants no lock until an admin runs `sudo lockctl thaw`"
+}
+
+// isBlockedOnlyByRestore reports whether the name would be free in a thawed cluster.
+func (e *Explanation) isBlockedOnlyByRestore() bool {
+	return e.State == "frozen" && len(e.Freezes) == 0
 }
 
 // isInTheWay reports whether a request keeps later ones from a name that is not frozen.
@@ -234,10 +243,8 @@ func findPath(runs []*api.RunState, waitsFor func(*api.RunState) []runKey) []run
 func (e *Explanation) Steps() []Step {
 	name := e.Kind.Flag() + render.Pasteable(e.Name)
 	switch take := (Step{"lockctl run " + name + " -- CMD", "take it"}); {
-	case e.restored != nil && e.restored.Thawing:
+	case e.isBlockedOnlyByRestore():
 		return []Step{{"lockctl status", "see whether grants have begun"}}
-	case e.restored != nil:
-		return []Step{{"sudo lockctl thaw", "let the cluster grant locks again"}}
 	case e.isGroup():
 		return []Step{{"lockctl run --select " + name + " -- CMD", "get one of them"}, {"lockctl resource list " + name, "see all"}}
 	case e.InUseBelow > 0:

@@ -19,6 +19,9 @@ func (e *Explanation) Text(on render.Screen) string {
 	if len(e.Freezes) > 0 && e.State != "frozen" {
 		b.WriteString(", and " + on.Paint(render.Yellow, "frozen"))
 	}
+	if note := e.RestoreNote(); note != "" {
+		b.WriteString("; " + note)
+	}
 	b.WriteString("\n")
 	if e.Lock != nil && e.Lock.BuildNumber != 0 {
 		fmt.Fprintf(&b, "The highest build number granted is %d; lower ones are refused.\n", e.Lock.BuildNumber)
@@ -86,11 +89,8 @@ func moreText(count int) string {
 func (e *Explanation) headline(on render.Screen) string {
 	name := string(e.Kind) + " " + render.Name(e.Name)
 	switch {
-	case e.restored != nil && e.restored.Thawing:
-		return name + " is " + on.Paint(render.Yellow, "blocked") +
-			": the cluster is thawing, and grants begin when the longest TTL has expired"
-	case e.restored != nil:
-		return name + " is " + on.Paint(render.Yellow, "blocked") + ": the cluster is restored and not yet thawed"
+	case e.isBlockedOnlyByRestore():
+		return name + " is " + on.Paint(render.Yellow, "blocked")
 	case e.isGroup():
 		return "the resources below " + render.Name(e.Name) + ": " + Counts(e.Resources)
 	case e.InUseBelow > 0:
