@@ -84,6 +84,8 @@ clean: ## stop the local cluster and remove everything that was built
 
 ##@ Before you send a change
 
+# Some packages mostly wait, so one more than the number of cores keeps the cores busy.
+test: TEST += -p $(shell expr $$(getconf _NPROCESSORS_ONLN) + 1)
 test: LENGTH = short
 test: ## run the tests that need only Go (LENGTH=long: slow ones, too)
 	$(TEST) $(call by_length,,-short) $$($(GO) list $(PACKAGES) | grep -v -x -F $(patsubst %,-e $(shell $(GO) list -m)/test/%,$(SUITES)))
