@@ -106,7 +106,8 @@ func (a *app) isAdded(ctx context.Context, r *request, rules []string) (bool, er
 		return false, err
 	case !advice.SameRules(got.Allow, rules):
 		return false, exit.With(exit.Refused, fmt.Errorf("the user %s already exists, with different rules: %s. "+
-			"Nothing was changed: `lockctl user set %[1]s` changes them", name, cmp.Or(strings.Join(got.Allow, "; "), "none")))
+			"Nothing was changed: `lockctl user set %[1]s` changes them",
+			name, cmp.Or(strings.Join(got.Allow, "; "), "none")))
 	}
 	a.out.Say("the user %s already exists, with these rules and the credentials in %s. "+
 		"Nothing was changed", name, path)

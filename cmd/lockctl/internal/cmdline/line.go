@@ -97,7 +97,8 @@ func (l *Line) Arguments(c *cli.Context, least, most int) ([]string, error) {
 		case -1:
 			want = fmt.Sprintf("at least %d", least)
 		}
-		return nil, exit.Usagef("%s: wrong number of arguments: expected %s, got %d", c.Command.HelpName, want, len(args))
+		return nil, exit.Usagef("%s: wrong number of arguments: expected %s, got %d",
+			c.Command.HelpName, want, len(args))
 	}
 	return args, nil
 }
