@@ -16,13 +16,18 @@ import (
 // pidLimit is the highest pid that Linux can be configured for.
 const pidLimit = 1 << 22
 
+// searchMargin is how many more pids a search tries after it has found a child. It is the kernel's default pid_max.
+const searchMargin = 1 << 15
+
 // hiddenProcesses finds the processes that the mount option hidepid keeps out of /proc, such as one with a
-// file capability. System calls still know them by pid. To try all pids takes up to a second, which a job at
+// file capability. System calls still know them by pid. To try all pids takes seconds, which a job at
 // the end of its lease does not have. So it follows the pids as the kernel hands them out. Its methods accept nil.
 type hiddenProcesses struct {
 	// candidates has the pids that were handed out since the command started, up to lastPID, and are in use.
 	candidates map[int]bool
 	lastPID    int
+	// command is the pid with which the job began.
+	command int
 }
 
 // newHiddenProcesses returns nil if /proc hides nothing.
@@ -31,7 +36,7 @@ func newHiddenProcesses(command int) *hiddenProcesses {
 	if !bytes.Contains(mounts, []byte("hidepid=")) {
 		return nil
 	}
-	h := &hiddenProcesses{candidates: make(map[int]bool), lastPID: command}
+	h := &hiddenProcesses{candidates: make(map[int]bool), lastPID: command, command: command}
 	h.search(command, command)
 	return h
 }
@@ -56,10 +61,30 @@ func (h *hiddenProcesses) track() {
 	h.lastPID = last
 }
 
-// searchAll finds what track has missed.
-func (h *hiddenProcesses) searchAll() {
-	if h != nil {
-		h.search(1, maxPID())
+// searchForChild finds a child of this process that track has missed, and the processes with nearby pids.
+func (h *hiddenProcesses) searchForChild() {
+	if h == nil {
+		return
+	}
+	scanPIDs(h.command, maxPID(), func(pid int) bool {
+		if !(process{pid: pid}).exists() {
+			return false
+		}
+		h.candidates[pid] = true
+		return isChild(pid)
+	})
+}
+
+// scanPIDs calls matches for the pids from 1 to highest, and stops searchMargin steps after the last match. Each step
+// tries one pid upwards from command, and one upwards from 1, because pids may wrap around far below highest.
+func scanPIDs(command, highest int, matches func(pid int) bool) {
+	for step, lastStep := 0, highest; step <= lastStep; step++ {
+		if pid := command + step + 1; pid <= highest && matches(pid) {
+			lastStep = step + searchMargin
+		}
+		if pid := step + 1; pid <= command && matches(pid) {
+			lastStep = step + searchMargin
+		}
 	}
 }
 
@@ -88,7 +113,7 @@ func (h *hiddenProcesses) addTo(all map[int]process) {
 // hiddenParent returns 0 if the parent is unknown. Before Linux 6.13, it finds only children of this
 // process. Each process of the job becomes one when its ancestors have exited.
 func hiddenParent(pid int) int {
-	if unix.Waitid(unix.P_PID, pid, nil, unix.WEXITED|unix.WNOHANG|unix.WNOWAIT, nil) == nil {
+	if isChild(pid) {
 		return os.Getpid()
 	}
 	fd, err := unix.PidfdOpen(pid, 0)
@@ -101,6 +126,10 @@ func hiddenParent(pid int) int {
 		return 0
 	}
 	return int(info.Ppid)
+}
+
+func isChild(pid int) bool {
+	return unix.Waitid(unix.P_PID, pid, nil, unix.WEXITED|unix.WNOHANG|unix.WNOWAIT, nil) == nil
 }
 
 func maxPID() int { return cmp.Or(lastNumberIn("/proc/sys/kernel/pid_max"), pidLimit) }

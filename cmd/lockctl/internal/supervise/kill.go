@@ -44,8 +44,8 @@ func (k *killer) round(job *tree) (killed []process) {
 			kill(p)
 		}
 	}
-	if len(all) == 0 && k.rounds%roundsBeforeSearch == 0 && k.survivors == "" {
-		job.hidden.searchAll()
+	if len(all) == 0 && k.rounds%roundsBeforeSearch == 0 {
+		job.hidden.searchForChild()
 	}
 	switch {
 	case k.survivors != "", k.rounds == 1:

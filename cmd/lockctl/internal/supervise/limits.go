@@ -29,7 +29,7 @@ const (
 	// minKillRounds is how often SIGKILL is sent before a process counts as a survivor. killTimeout
 	// alone may have passed while the supervisor itself did not run.
 	minKillRounds = 20
-	// roundsBeforeSearch is how often SIGKILL is sent before all pids are searched for a hidden process.
+	// roundsBeforeSearch is how often SIGKILL is sent before the pids are searched for a hidden process.
 	roundsBeforeSearch = 8
 	// minPause and maxPause bound the pause between two looks at the process tree.
 	minPause = 2 * time.Millisecond

@@ -66,6 +66,6 @@ func newHiddenProcesses(int) *hiddenProcesses { return nil }
 
 func (*hiddenProcesses) track() {}
 
-func (*hiddenProcesses) searchAll() {}
+func (*hiddenProcesses) searchForChild() {}
 
 func (*hiddenProcesses) addTo(map[int]process) {}
