@@ -63,7 +63,7 @@ func (h *hiddenProcesses) track() {
 
 // searchForChild finds a child of this process that track has missed, and the processes with nearby pids.
 func (h *hiddenProcesses) searchForChild() {
-	if h == nil {
+	if h == nil || !hasChild() { // without a child, the search would try every pid
 		return
 	}
 	scanPIDs(h.command, maxPID(), func(pid int) bool {
@@ -130,6 +130,10 @@ func hiddenParent(pid int) int {
 
 func isChild(pid int) bool {
 	return unix.Waitid(unix.P_PID, pid, nil, unix.WEXITED|unix.WNOHANG|unix.WNOWAIT, nil) == nil
+}
+
+func hasChild() bool {
+	return unix.Waitid(unix.P_ALL, 0, nil, unix.WEXITED|unix.WNOHANG|unix.WNOWAIT, nil) == nil
 }
 
 func maxPID() int { return cmp.Or(lastNumberIn("/proc/sys/kernel/pid_max"), pidLimit) }

@@ -48,3 +48,12 @@ func TestScanWithoutAMatchTriesEachPIDOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestNoPIDIsTriedAfterTheLastChildHasExited(t *testing.T) {
+	reap(func(childStatus) {})
+	h := hiddenProcesses{candidates: make(map[int]bool)}
+	h.searchForChild()
+	if len(h.candidates) > 0 {
+		t.Errorf("the search has visited %d processes", len(h.candidates))
+	}
+}
