@@ -53,8 +53,10 @@ func TestAReleaseIsRefusedBeforeAnythingChanges(t *testing.T) {
 		cp "$0/scripts/release" scripts &&
 		! scripts/release v99.0 && ! scripts/release 0.4.0 &&
 		git tag v99.0.0 && ! scripts/release 99.0.0 &&
+		git checkout -q --detach && ! scripts/release 99.1.0 &&
 		touch draft && ! scripts/release 99.1.0 && git diff --exit-code origin/main -- CHANGELOG.md`)
-	for _, want := range []string{"write the version like", "is not newer", "v99.0.0 exists", "your changes"} {
+	refusals := []string{"write the version like", "is not newer", "v99.0.0 exists", "is detached", "your changes"}
+	for _, want := range refusals {
 		if err != nil || !strings.Contains(out, want) {
 			t.Errorf("want a refusal with %q: %v\n%s", want, err, out)
 		}
