@@ -24,11 +24,12 @@ PEERSFLAGS  ?=
 # All targets compile as a release does, so they share Go's build cache, even between clones. A release has no
 # debug information, and leaving it out saves a quarter of the compiler's time.
 export CGO_ENABLED = 0
-export GOFLAGS := $(sort $(shell $(GO) env GOFLAGS 2>/dev/null) -trimpath -gcflags=all=-dwarf=false)
+# The compiler is faster with a larger heap. -toolexec keeps that setting away from the tests.
+BUILDFLAGS = -trimpath -gcflags=all=-dwarf=false '-toolexec=env GOGC=400 GOMEMLIMIT=1GiB'
+export GOFLAGS := $(strip $(subst $(BUILDFLAGS),,$(shell $(GO) env GOFLAGS 2>/dev/null)) $(BUILDFLAGS))
 
 # "make lint" runs vet. Go's test cache does not know the programs that the tests build.
-# The compiler is faster with a larger heap. -toolexec keeps that setting away from the tests.
-TEST  = $(GO) test -vet=off -count=1 -toolexec 'env GOGC=400 GOMEMLIMIT=1GiB' $(TESTFLAGS)
+TEST  = $(GO) test -vet=off -count=1 $(TESTFLAGS)
 SUITE = LOCKD_TEST_LENGTH=$(LENGTH) $(TEST)
 WITH_RACE = CGO_ENABLED=1 TESTFLAGS='-race -timeout 40m'
 # "make test" runs all packages but these, which have targets of their own.
