@@ -129,7 +129,7 @@ const runningVersion = `/proc/$(systemctl show -P MainPID lockd)/exe --version`
 func TestTheLifeOfAPackage(t *testing.T) {
 	t.Parallel()
 	names, packages := hosts(t), t.TempDir()
-	must(t, (&release{version: "99.0.0", out: packages + "/new"}).build(platform))
+	must(t, (&release{version: "99.0.0", out: packages + "/new", skipsClients: true}).build(platform))
 	must(t, os.CopyFS(packages+"/old", os.DirFS(dist)))
 	n1, n2, n3 := boot(t, names[0], packages), boot(t, names[1], packages), boot(t, names[2], packages)
 	n3.install = "rpm -U --nodeps --oldpackage *.rpm"

@@ -31,7 +31,7 @@ const (
 
 var crowdPrograms = map[string][]string{
 	"Go":         {"./crowd"},
-	"Python":     {"python3", "crowd.py"},
+	"Python":     {python, "crowd.py"},
 	"TypeScript": {"node", "--expose-gc", "crowd.mjs"},
 	"Java":       {"java", "@java/crowd.args"},
 }

@@ -107,7 +107,7 @@ func TestPythonFencesALateCopyInItsSharedSession(t *testing.T) {
 	needDrivers(t)
 	t.Parallel()
 	for _, run := range []string{"", "j"} {
-		x := newTrial(t, []string{"python3", "-uc", `
+		x := newTrial(t, []string{python, "-uc", `
 import lockd, sys, threading
 client = lockd.Client(ttl=300)
 with client.lock("prod/db") as kept:

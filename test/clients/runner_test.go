@@ -49,7 +49,7 @@ var languages = []struct {
 	command []string
 }{
 	{"Go", []string{"./driver"}},
-	{"Python", []string{"python3", "driver.py"}},
+	{"Python", []string{python, "driver.py"}},
 	{"TypeScript", []string{"node", "driver.mjs"}},
 	{"Java", java},
 }
@@ -151,7 +151,9 @@ func (x *trial) start(j job) *driver {
 	text, err := json.Marshal(j)
 	x.must(err)
 	cmd := exec.CommandContext(x.Context(), x.command[0], slices.Concat(x.command[1:], []string{string(text)})...)
-	cmd.Dir, cmd.Env, cmd.Stderr = drivers, append(os.Environ(), x.env...), x.Output()
+	cmd.Dir, cmd.Stderr = drivers, x.Output()
+	// No driver needs the machine's extra CAs, and Node.js would parse them at each start.
+	cmd.Env = slices.Concat(os.Environ(), []string{"NODE_EXTRA_CA_CERTS="}, x.env)
 	in, err := cmd.StdinPipe()
 	x.must(err)
 	out, err := cmd.StdoutPipe()

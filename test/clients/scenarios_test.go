@@ -368,7 +368,7 @@ func readsCredentials(x *trial) {
 func TestAForkedPythonProcessLeavesItsParentsLockAlone(t *testing.T) {
 	needDrivers(t)
 	t.Parallel()
-	x := newTrial(t, []string{"python3", "-uc", `
+	x := newTrial(t, []string{python, "-uc", `
 import lockd, os, sys
 client = lockd.Client(ttl=300)
 with client.lock("parent") as lock:

@@ -269,9 +269,6 @@ func TestDrainingEndsStreams(t *testing.T) {
 }
 
 func TestASlowReaderIsDroppedAndToldSo(t *testing.T) {
-	if testing.Short() {
-		t.Skip("applies as many events as a node keeps")
-	}
 	withNode(t, func(t *testing.T, h *harness) {
 		s := h.serve()
 		slow := s.stream("", "")
