@@ -9,7 +9,7 @@ type EventKind string
 const (
 	// EventAcquired: A run was granted a name, its hold has a new mode, scope or end, or was kept.
 	EventAcquired EventKind = "acquired"
-	// EventReleased: A run released a hold, its session was closed, or its hold_for was over. The event has the failure, if the work has failed.
+	// EventReleased: A run released a hold, its session was closed, or its hold_for expired. The event includes any failure.
 	EventReleased EventKind = "released"
 	// EventExpired: A hold ended because its session expired.
 	EventExpired EventKind = "expired"
@@ -31,7 +31,7 @@ const (
 	EventLeader EventKind = "leader"
 	// EventFrozen: A user set a freeze, or gave it a new reason and end.
 	EventFrozen EventKind = "frozen"
-	// EventUnfrozen: A user removed a freeze, or its time was over. Other freezes may still cover the name.
+	// EventUnfrozen: A user removed a freeze, or it expired. Other freezes may still cover the name.
 	EventUnfrozen EventKind = "unfrozen"
 )
 

@@ -197,8 +197,8 @@ func (a *app) userSet() *cli.Command {
 	var rules ruleList
 	return &cli.Command{
 		Name: "set", Usage: "replace all rules of a user", ArgsUsage: "NAME",
-		Description: `Waiting requests that the new rules do not allow end at once. The user keeps what is held, and
-can release it.
+		Description: `Waiting requests that the new rules forbid are cancelled. The user keeps existing locks, and
+can release them.
 
   sudo lockctl user set ci --allow 'lock prod' --allow 'lock key:deploy'`,
 		Flags: []cli.Flag{allowFlag(&rules), &cli.BoolFlag{Name: "none", Usage: "take all rules away"}},

@@ -37,8 +37,8 @@ class _BaseClient(Generic[L]):
         credentials: a file of `lockctl user add`, or its content. The default is LOCKD_CREDENTIALS.
         addresses: the nodes' URLs. The default is LOCKD_ADDR, else those in the credentials, else the local cluster.
         ttl: how long the locks of a process stay after it has died, 1 s to 24 h.
-        lock_delay: how long they stay closed after that, and after a break, up to 60 s.
-        timeout: how long a call goes on while no node serves it. The default is 30 s, not counting up to
+        lock_delay: how long they stay blocked after that, and after a break, up to 60 s.
+        timeout: how long a call keeps trying while no node serves it. The default is 30 s, not counting up to
             5 minutes in which a node is working on the command.
         """
         settings = check_settings(addresses, credentials, ttl, lock_delay, timeout)

@@ -157,7 +157,7 @@ func StillBlocked(ctx context.Context, cluster *client.Client, ref string) (text
 		text = "this still blocks work in " + render.Name(ref) + ":" + lines
 	}
 	if work.RunningCount > 0 {
-		text += "\nThese jobs run there now:" + holdLines(work.Running, work.RunningCount)
+		text += "\nThese jobs are now running:" + holdLines(work.Running, work.RunningCount)
 	}
 	return text, len(list.Freezes) > 0, nil
 }

@@ -37,7 +37,7 @@ func (p *Process) handle(r report) {
 			say("%s exited with %d. lockctl keeps %s until these have exited: %s", program, code, p.config.Holds, r.Processes)
 		}
 	case reportStopping:
-		say("%s was cancelled, so lockctl stops what it has left: %s", program, r.Processes)
+		say("%s was cancelled; stopping its remaining processes: %s", program, r.Processes)
 	case reportDetached:
 		p.rest = r.Processes
 		close(p.done)

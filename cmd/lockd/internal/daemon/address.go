@@ -19,7 +19,7 @@ func (d *daemon) adoptAddress(address string) bool {
 		return false
 	}
 	if adopted {
-		d.logger.Info("a newcomer cannot reach the guessed address; restarting with the one that works",
+		d.logger.Info("a joining node cannot reach the guessed address; restarting with the one that works",
 			"guessed", d.config.Peer.Advertise, "works", address)
 		d.reexec()
 	}
