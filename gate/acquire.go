@@ -92,6 +92,7 @@ func (t *Table) decide(cmd *Command, op *Acquire, r *Request, c claim) Result {
 	result := t.take(op, c)
 	if result.Code == Acquired && t.has(grantSupersedes) {
 		t.supersede(r)
+		t.endIfUnused(r)
 	}
 	return result
 }
@@ -154,6 +155,7 @@ func (t *Table) take(op *Acquire, c claim) Result {
 	case waiting == nil:
 	case slices.ContainsFunc(result.Grants, isNew) && t.wouldReplace(c.Request, waiting):
 		t.replaceRequest(waiting, c.Request)
+		t.endIfUnused(c.Request)
 	case blocksMore:
 		t.lineUpAgain(waiting)
 	}
@@ -173,12 +175,17 @@ func (t *Table) grant(c claim) Result {
 			c.own[i] = t.extend(c.own[i], c.Request)
 		}
 	}
-	if c.Persistent {
-		t.endIfIdle(c.Session)
-	}
+	t.endIfUnused(c.Request)
 	result := t.acquired(c)
 	result.Reentrant = reentrant
 	return result
+}
+
+// endIfUnused ends the private session of a granted request if it is idle. A persistent grant leaves no hold in it.
+func (t *Table) endIfUnused(r *Request) {
+	if r.Persistent {
+		t.endIfIdle(r.Session)
+	}
 }
 
 // grantOne gives the request's run a hold with a new token. own is the run's hold
