@@ -182,11 +182,6 @@ func (r *relay) moveFirst(to []sighting) []sighting {
 	return append(to, first)
 }
 
-func (r *relay) dismissWitness() {
-	r.witness.end()
-	r.witness = nil
-}
-
 // A witness is a process that stays in the process group and reports the signals that it gets. Its methods accept nil.
 type witness struct {
 	pid      int

@@ -121,6 +121,7 @@ func (s *supervisor) start() error {
 		_, _ = syscall.Setsid() // it leads no group
 	}
 	s.tree = newTree(pid, ownGroup)
+	s.tree.witness = s.relay.witness
 	s.noteEarlySignals()
 	s.parent.send(launched{PID: pid, Group: ownGroup})
 	return nil

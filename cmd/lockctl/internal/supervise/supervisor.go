@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"os"
-	"slices"
 	"syscall"
 	"time"
 )
@@ -94,7 +93,7 @@ func (s *supervisor) handle(e event) {
 	case waiting:
 		s.report(reportWaiting, describe(s.processes()))
 	case detached:
-		s.relay.dismissWitness()
+		s.dismissWitness()
 		s.report(reportDetached, describe(s.processes()))
 	case stopping:
 		if e == jobCancelled && !s.isEmpty {
@@ -102,13 +101,18 @@ func (s *supervisor) handle(e event) {
 		}
 		s.killWithin(groupDelay + s.Policy.KillAfter) // even if a stream of signals holds askToStop up
 	case killing:
-		s.relay.dismissWitness()
 		s.beginKilling()
 	case finished:
-		s.relay.dismissWitness()
 		s.outcome.EndedAt = uptime()
+		s.dismissWitness()
 		s.report(reportFinished, "")
 	}
+}
+
+// dismissWitness waits until the witness has exited. That is slow on a busy machine, so it must not precede a SIGKILL.
+func (s *supervisor) dismissWitness() {
+	s.relay.witness.end()
+	s.relay.witness, s.tree.witness = nil, nil
 }
 
 func (s *supervisor) report(kind reportKind, processes string) {
@@ -247,9 +251,7 @@ func timeUntil(at time.Duration) time.Duration {
 }
 
 // processes lists the job. Parents come before their children.
-func (s *supervisor) processes() []process {
-	return slices.DeleteFunc(s.tree.list(), s.relay.witness.is)
-}
+func (s *supervisor) processes() []process { return s.tree.list() }
 
 // targets lists the processes that may get other signals than SIGKILL.
 func (s *supervisor) targets() []process {

@@ -3,6 +3,7 @@ package supervise
 import (
 	"errors"
 	"os"
+	"slices"
 	"syscall"
 )
 
@@ -16,6 +17,8 @@ type tree struct {
 	listed map[int]bool
 	// hidden is nil if the system shows all processes.
 	hidden *hiddenProcesses
+	// witness is a child that is not part of the job, or nil.
+	witness *witness
 }
 
 func newTree(command, group int) *tree {
@@ -47,7 +50,7 @@ func (t *tree) list() []process {
 		t.listed[found[i].pid] = true
 		found = append(found, children[found[i].pid]...)
 	}
-	return found
+	return slices.DeleteFunc(found, t.witness.is)
 }
 
 // isMember reports whether p belongs to the job, whatever its ancestors are.
