@@ -155,7 +155,7 @@ java: java-deps ## build the Java client with Maven from Debian's packages, and 
 
 packages: fault-deps dist-deps debian-deps ## test the release, the packages, the image, the manifests, and the manual's crontabs and units (root)
 	@scripts/install-tools.sh systemd-nspawn=systemd-container curl=curl pgrep=procps
-	cd packaging && LOCKD_DEBIAN="$(CURDIR)/build/.debian" $(TEST) -parallel 6
+	cd packaging && LOCKD_DEBIAN="$(DEBIAN_ROOT)" $(TEST) -parallel 6
 
 bench-test: ## test the benchmark program itself
 	cd bench && $(TEST) $$($(GO) list -e -find ./... | grep -v /bench/peers)
@@ -308,15 +308,16 @@ database-deps:
 	@scripts/install-tools.sh $(firstword $(wildcard /usr/lib/postgresql/*/bin/initdb) initdb)=postgresql setpriv=util-linux \
 		/usr/sbin/mariadbd=mariadb-server-core mariadb=mariadb-client-core sqlite3=sqlite3
 
-# build/.debian is the system that "make packages" boots. It is built again when these lines change.
+# DEBIAN_ROOT is the system that "make packages" boots. All clones share it. It is built again when these lines change.
 # debootstrap fails to order the packages of cron, so apt installs it afterwards.
 DEBOOTSTRAP = --variant=minbase --include=systemd,systemd-sysv,rpm,passwd,logrotate --exclude=cron,cron-daemon-common trixie
 DEBIAN_TOOLS = cron curl dbus jq libfaketime make procps
-DEBIAN_STAMP = build/.debian/.built-$(firstword $(shell echo $(DEBOOTSTRAP) $(DEBIAN_TOOLS) | cksum))
+DEBIAN_ROOT = /var/cache/lockd-tests/debian
+DEBIAN_STAMP = $(DEBIAN_ROOT)/.built-$(firstword $(shell echo $(DEBOOTSTRAP) $(DEBIAN_TOOLS) | cksum))
 debian-deps: $(DEBIAN_STAMP)
 $(DEBIAN_STAMP):
 	@scripts/install-tools.sh debootstrap=debootstrap
-	rm -rf --one-file-system $(@D) && mkdir -p build
+	rm -rf --one-file-system $(@D) && install -d -m 700 $(dir $(@D))
 	debootstrap $(DEBOOTSTRAP) $(@D) >/dev/null
 	DEBIAN_FRONTEND=noninteractive chroot $(@D) apt-get install -qq -y -o Dpkg::Use-Pty=0 \
 		--no-install-recommends $(DEBIAN_TOOLS) >/dev/null

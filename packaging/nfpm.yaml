@@ -33,8 +33,12 @@ scripts:
   postinstall: scripts/postinstall.sh
   preremove: scripts/preremove.sh
   postremove: scripts/postremove.sh
+# Level 9 takes three times as long, and saves half a percent.
+deb:
+  compression: gzip:6
 rpm:
   buildhost: localhost
+  compression: gzip:6
 overrides:
   deb: {depends: [passwd]}
   rpm: {depends: [/usr/sbin/useradd]}

@@ -39,8 +39,13 @@ var nextLevel = []struct{ file, after, insert string }{
 	{"cmd/lockd/main.go", "var version = ", `"next-" + `},
 }
 
+// nextLevelBuild makes parallel tests build in turn, so that all but the first find the packages in Go's cache.
+var nextLevelBuild sync.Mutex
+
 // buildNextLevel returns the path of a lockd that has nextLevel.
 func buildNextLevel(t *testing.T) string {
+	nextLevelBuild.Lock()
+	defer nextLevelBuild.Unlock()
 	dir, replaced := t.TempDir(), make(map[string]string)
 	for i, change := range nextLevel {
 		path := filepath.Join(real.Root(), change.file)
