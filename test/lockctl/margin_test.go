@@ -160,6 +160,7 @@ func startHolder(dir, url, name, status string, ignoreTerm bool) (first *exec.Cm
 	}
 	script := fmt.Sprintf(`trap '%s' TERM; exec >%s; sleep 600 & echo begun; while :; do sleep 600 & wait; done`, trap, fifo)
 	first = lockctlRun(url, "--ttl", marginTTL.String(), "--status-file", status, name, "--", "sh", "-c", script)
+	first.SysProcAttr.Setsid = true // Linux shares the processors between sessions, and other tests crowd this one
 	if err := first.Start(); err != nil {
 		return nil, nil, err
 	}
