@@ -33,7 +33,7 @@ scripts:
   postinstall: scripts/postinstall.sh
   preremove: scripts/preremove.sh
   postremove: scripts/postremove.sh
-# Level 9 takes three times as long, and saves half a percent.
+# gzip's level 9 takes three times as long, and saves half a percent.
 deb:
   compression: gzip:6
 rpm:

@@ -132,7 +132,7 @@ func (s *supervisor) start() error {
 // command was there first.
 func (s *supervisor) noteEarlySignals() {
 	for _, early := range s.relay.takeOwn() {
-		if slices.ContainsFunc(s.processes(), func(p process) bool { return p.handles(early) }) {
+		if slices.ContainsFunc(s.tree.list(), func(p process) bool { return p.handles(early) }) {
 			s.relay.note(early, atWitness)
 		} else if asksToEnd(early) { // the parent may not have it
 			s.deliver(sighting{signal: early, by: atSupervisor})

@@ -91,13 +91,13 @@ func (s *supervisor) handle(e event) {
 	case deciding:
 		s.relay.awaitStragglers()
 	case waiting:
-		s.report(reportWaiting, describe(s.processes()))
+		s.report(reportWaiting, describe(s.tree.list()))
 	case detached:
 		s.dismissWitness()
-		s.report(reportDetached, describe(s.processes()))
+		s.report(reportDetached, describe(s.tree.list()))
 	case stopping:
 		if e == jobCancelled && !s.isEmpty {
-			s.report(reportStopping, describe(s.processes()))
+			s.report(reportStopping, describe(s.tree.list()))
 		}
 		s.killWithin(groupDelay + s.Policy.KillAfter) // even if a stream of signals holds askToStop up
 	case killing:
@@ -250,12 +250,9 @@ func timeUntil(at time.Duration) time.Duration {
 	return at - uptime()
 }
 
-// processes lists the job. Parents come before their children.
-func (s *supervisor) processes() []process { return s.tree.list() }
-
 // targets lists the processes that may get other signals than SIGKILL.
 func (s *supervisor) targets() []process {
-	all := withoutNestedJobs(s.processes())
+	all := withoutNestedJobs(s.tree.list())
 	if len(all) == 1 && all[0].pid < 0 && s.isLeftToCommand(all[0]) { // only its group is known
 		all[0].pid = s.tree.command
 	}

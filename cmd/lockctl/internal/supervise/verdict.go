@@ -41,7 +41,7 @@ func (s *supervisor) noteMeaning(seen sighting) {
 // noteInterrupted records the present processes. Those in the command's group are its workers. The others may be
 // daemons, and count only if the command exits soon.
 func (s *supervisor) noteInterrupted() {
-	all := s.processes()
+	all := s.tree.list()
 	commandGroup := s.commandGroup(all)
 	for _, p := range all {
 		if p.group == commandGroup {
@@ -71,5 +71,5 @@ func (s *supervisor) verdict() event {
 // leftInterruptedWork reports whether a process that was running at an INT or QUIT has outlived the command.
 func (s *supervisor) leftInterruptedWork() bool {
 	wasInterrupted := func(p process) bool { return uptime() < s.history.interrupted[p.pid] }
-	return len(s.history.interrupted) > 0 && slices.ContainsFunc(s.processes(), wasInterrupted)
+	return len(s.history.interrupted) > 0 && slices.ContainsFunc(s.tree.list(), wasInterrupted)
 }

@@ -12,6 +12,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// Go never ends the main thread, so the test below must not run on it.
+func init() { runtime.LockOSThread() }
+
 func TestASlowWitnessDoesNotDelayTheKill(t *testing.T) {
 	var left atomic.Int64
 	left.Store(int64(time.Minute))
@@ -26,9 +29,10 @@ func TestASlowWitnessDoesNotDelayTheKill(t *testing.T) {
 
 	// A traced witness cannot exit until this thread does, which happens at the end of the test.
 	runtime.LockOSThread()
-	_, _, errno := unix.Syscall6(unix.SYS_PTRACE, unix.PTRACE_SEIZE, uintptr(all[at].pid), 0, unix.PTRACE_O_TRACEEXIT, 0, 0)
+	pid := uintptr(all[at].pid)
+	_, _, errno := unix.Syscall6(unix.SYS_PTRACE, unix.PTRACE_SEIZE, pid, 0, unix.PTRACE_O_TRACEEXIT, 0, 0)
 	if errno != 0 {
-		t.Skipf("ptrace: %v", errno)
+		t.Skipf("this test needs ptrace: run it as root, or with kernel.yama.ptrace_scope below 2: %v", errno)
 	}
 	left.Store(0)
 	command := process{pid: p.PID()}
