@@ -1,11 +1,14 @@
 package real
 
 import (
+	"bytes"
 	"fmt"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
+	"strings"
 	"sync"
 	"testing"
 )
@@ -52,12 +55,13 @@ type SSHD struct {
 	dir string
 }
 
-// StartSSHD starts a server, or skips the test if sshd is not installed. Remote commands get env, whose
-// entries are NAME=VALUE. When the test ends, all connections are closed. As on a real machine, that
-// does not stop a remote command.
+// StartSSHD starts a server. It skips the test if sshd is not installed, or if this account has no
+// login shell. Remote commands get env, whose entries are NAME=VALUE. When the test ends, all
+// connections are closed. As on a real machine, that does not stop a remote command.
 func StartSSHD(tb testing.TB, env ...string) *SSHD {
 	tb.Helper()
 	NeedTools(tb, "ssh-deps", sshdProgram, "ssh", "ssh-keygen")
+	needLoginShell(tb)
 	dir := PublicDir(tb)
 	s := &SSHD{Bin: dir + "/bin", Config: dir + "/ssh_config", Home: dir + "/home", tb: tb, dir: dir}
 	if os.Geteuid() == 0 {
@@ -86,6 +90,17 @@ func StartSSHD(tb testing.TB, env ...string) *SSHD {
 		}
 	})
 	return s
+}
+
+// needLoginShell skips the test if this account's shell refuses commands, as nologin does. sshd
+// runs every command with that shell.
+func needLoginShell(tb testing.TB) {
+	tb.Helper()
+	entry, _ := exec.Command("getent", "passwd", strconv.Itoa(os.Geteuid())).Output() // macOS has no getent
+	shell := strings.TrimSpace(string(entry[bytes.LastIndexByte(entry, ':')+1:]))
+	if shell != "" && exec.Command(shell, "-c", "exit 0").Run() != nil {
+		tb.Skipf("sshd needs an account with a login shell, and this one has %s", shell)
+	}
 }
 
 func (s *SSHD) writeFiles(port int, env []string) {
