@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"os"
+	"os/user"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -17,21 +18,31 @@ import (
 func TestInitStartsTheInstalledService(t *testing.T) {
 	folder := t.TempDir()
 	called := filepath.Join(folder, "called")
-	script := "#!/bin/sh\necho \"$@\" >>" + called + "\ngrep -q enable " + called + "\n"
+	t.Setenv("CALLED", called)
+	const script = `#!/bin/sh
+		echo "$@" >>"$CALLED"
+		while read -r verb rest; do [ "$verb" != enable ] || exit 0; done <"$CALLED"
+		exit 1`
 	if err := os.WriteFile(filepath.Join(folder, "systemctl"), []byte(script), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	t.Setenv("PATH", folder+":"+os.Getenv("PATH"))
+	t.Setenv("PATH", folder)
 	file := filepath.Join(folder, "lockd.yaml")
 	settings := []byte("peer-advertise: 10.0.0.1:7411\npeer-listen: 127.0.0.1:0\n" +
 		"advertise: http://127.0.0.1:1\nlisten: 127.0.0.1:0")
 	if err := os.WriteFile(file, settings, 0o600); err != nil {
 		t.Fatal(err)
 	}
+	owner := "nobody"
+	if os.Geteuid() != 0 { // only root can give files away
+		self, err := user.Current()
+		must(t, err)
+		owner = self.Username
+	}
 	p := &program{
 		stdout:       new(bytes.Buffer),
 		installation: config.Installation{ConfigFile: file, DataDir: filepath.Join(folder, "data")},
-		service:      &service.Service{User: "nobody", UnitFiles: []string{file}, SystemdDir: folder},
+		service:      &service.Service{User: owner, UnitFiles: []string{file}, SystemdDir: folder},
 	}
 	if err := p.app().Run([]string{"lockd", "init"}); err != nil {
 		t.Fatal(err)
