@@ -44,6 +44,10 @@ type value struct {
 	Schema string
 }
 
+// documentURL names the description for the compiler, which never fetches it. The compiler would
+// resolve a relative URL against the working directory, without escaping spaces.
+const documentURL = "file:///openapi.json"
+
 var quotedParameter = regexp.MustCompile(`\\\{[^/]*\\\}`)
 
 // read reads an OpenAPI 3.1 document, whose schemas are JSON Schema.
@@ -62,7 +66,7 @@ func (c *Checker) read(description []byte) error {
 	}
 	r := &reader{document: document, compiler: jsonschema.NewCompiler(), schemas: c.schemas}
 	r.compiler.AssertFormat()
-	r.err = r.compiler.AddResource("openapi.json", resource)
+	r.err = r.compiler.AddResource(documentURL, resource)
 	var paths map[string]map[string]json.RawMessage
 	text, err = json.Marshal(r.expand(document["paths"], "#/paths"))
 	err = cmp.Or(r.err, err, json.Unmarshal(text, &paths))
@@ -97,7 +101,7 @@ func (r *reader) expand(part any, pointer string) any {
 		return r.expand(r.resolve(reference), reference)
 	}
 	if strings.HasSuffix(pointer, "/schema") || strings.HasPrefix(pointer, "#/components/schemas/") {
-		compiled, err := r.compiler.Compile("openapi.json" + pointer)
+		compiled, err := r.compiler.Compile(documentURL + pointer)
 		r.schemas[pointer], r.err = compiled, cmp.Or(r.err, err)
 		return pointer
 	}
