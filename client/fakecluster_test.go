@@ -9,7 +9,9 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -145,7 +147,10 @@ func (f *fake) stop(c *Client) {
 }
 
 func (f *fake) dial(ctx context.Context, _, addr string) (net.Conn, error) {
-	n := int(addr[1] - '1')
+	n := slices.Index([]string{"n1", "n2", "n3"}, strings.Split(addr, ":")[0])
+	if n < 0 {
+		panic("the client dials " + addr + ", which is not a node") // it would retry an error forever
+	}
 	near, far := net.Pipe()
 	select {
 	case f.pipes[n].accept <- far:

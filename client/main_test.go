@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"lockd/test/testenv"
 )
 
 // The tests of this package must not import the server: see test/sdk, which also runs the examples.
@@ -15,6 +17,7 @@ var examples = flag.Bool("examples", false, "run the examples, against the clust
 
 func TestMain(m *testing.M) {
 	flag.Parse()
+	testenv.UnsetProxyVariables()
 	if skip := flag.Lookup("test.skip").Value; !*examples {
 		_ = skip.Set(strings.TrimSuffix("^Example|"+skip.String(), "|")) // it accepts any text
 	}
