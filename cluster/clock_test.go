@@ -113,6 +113,16 @@ func (c clockCluster) wantEnd(end time.Time, offset time.Duration) {
 	}
 }
 
+// wantClocks checks that the cluster's clock is off by offset on each running node.
+func (c clockCluster) wantClocks(offset time.Duration) {
+	c.t.Helper()
+	for name, n := range c.nodes {
+		if off := time.Until(n.Now()); (off - offset).Abs() > time.Second {
+			c.t.Errorf("the cluster's clock on %s is off by %v, want %v", name, off, offset)
+		}
+	}
+}
+
 func TestOneWrongClockChangesNoProtection(t *testing.T) {
 	for name, test := range map[string]struct {
 		leader  string
@@ -144,11 +154,7 @@ func TestOneWrongClockChangesNoProtection(t *testing.T) {
 			end := c.protect("a", protectionTime)
 			test.disturb(c, wrong)
 			c.wantEnd(end, 0)
-			for name, n := range c.nodes {
-				if off := time.Until(n.Now()); off.Abs() > time.Second {
-					c.t.Errorf("the cluster's clock on %s is off by %v", name, off)
-				}
-			}
+			c.wantClocks(0)
 		})
 	}
 }
@@ -175,6 +181,28 @@ func TestProtectionsKeepTheirTimeWhenAllClocksStep(t *testing.T) {
 			c.setClocks(wrong, c.members...)
 			disturb(c)
 			c.wantEnd(end, wrong)
+		})
+	}
+}
+
+// The missing voter's clock may show any time, so the cluster's clock moves only as far as both others agree.
+func TestAStepWithoutAVoterGoesNoFurtherThanTheMedianCanBe(t *testing.T) {
+	// The clocks are off by these multiples of wrong.
+	for name, test := range map[string]struct{ leader, follower, want time.Duration }{
+		"the leader is further off":   {2, 1, 1},
+		"the follower is further off": {1, 2, 1},
+		"only the leader is off":      {1, 0, 0},
+		"only the follower is off":    {0, 1, 0},
+		"they are off both ways":      {1, -1, 0},
+	} {
+		withWrongClocks(t, name, 3, func(c clockCluster, wrong time.Duration) {
+			c.handOver(n1)
+			c.stop(n3)
+			end := c.protect("a", protectionTime)
+			c.setClocks(test.leader*wrong, n1)
+			c.setClocks(test.follower*wrong, n2)
+			c.wantEnd(end, test.want*wrong)
+			c.wantClocks(test.want * wrong)
 		})
 	}
 }
