@@ -1,8 +1,10 @@
 package real
 
 import (
-	"cmp"
+	"crypto/sha256"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,12 +14,25 @@ import (
 // Binaries is a folder that contains lockd and lockctl.
 type Binaries string
 
+// programs are those of Binaries, each with the variable that chooses another build of it.
+var programs = []struct{ name, variable string }{{"lockd", "LOCKD_BINARY"}, {"lockctl", "LOCKCTL_BINARY"}}
+
 // Build brings lockd and lockctl up to date in a folder below build/. All suites share that folder,
 // also at the same time, so the programs are linked once. race turns on the race detector.
+//
+// If LOCKD_BINARY or LOCKCTL_BINARY names another build, Build returns a folder of its own with a
+// link to that file. A test therefore gets the same programs by their paths and through PATH.
 func Build(race bool) (Binaries, error) {
+	chosen, err := chosenPrograms()
+	if err != nil {
+		return "", err
+	}
 	dir := filepath.Join(Root(), "build", "programs")
 	if race {
 		dir += "-race"
+	}
+	if len(chosen) > 0 {
+		dir += fmt.Sprintf("-%.8x", sha256.Sum256(fmt.Append(nil, chosen)))
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", err
@@ -30,28 +45,62 @@ func Build(race bool) (Binaries, error) {
 	if err := syscall.Flock(int(folder.Fd()), syscall.LOCK_EX); err != nil {
 		return "", fmt.Errorf("lock %s: %w", dir, err)
 	}
-	cmd := exec.Command("go", "build", fmt.Sprint("-race=", race), "-o", dir+"/", "./cmd/lockd", "./cmd/lockctl")
+	var packages []string
+	for _, p := range programs {
+		if chosen[p.name] == "" {
+			packages = append(packages, "./cmd/"+p.name)
+			continue
+		}
+		if err := os.Symlink(chosen[p.name], filepath.Join(dir, p.name)); err != nil && !errors.Is(err, fs.ErrExist) {
+			return "", err
+		}
+	}
+	return Binaries(dir), compile(dir, race, packages)
+}
+
+// chosenPrograms returns the absolute paths that the variables name, by program. A relative path
+// starts at Root, where make runs, because each package's tests run in a folder of their own.
+func chosenPrograms() (map[string]string, error) {
+	chosen := make(map[string]string)
+	for _, p := range programs {
+		path := os.Getenv(p.variable)
+		if path == "" {
+			continue
+		}
+		if !filepath.IsAbs(path) {
+			path = filepath.Join(Root(), path)
+		}
+		if _, err := exec.LookPath(path); err != nil {
+			return nil, fmt.Errorf("%s must name a program, by an absolute path or one from the repository's root: %w",
+				p.variable, err)
+		}
+		chosen[p.name] = path
+	}
+	return chosen, nil
+}
+
+// compile writes the programs of packages to dir.
+func compile(dir string, race bool, packages []string) error {
+	if len(packages) == 0 {
+		return nil
+	}
+	cmd := exec.Command("go", append([]string{"build", fmt.Sprint("-race=", race), "-o", dir + "/"}, packages...)...)
 	cmd.Dir = Root()
 	if race {
 		cmd.Env = append(cmd.Environ(), "CGO_ENABLED=1")
 	}
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("go build: %w\n%s", err, out)
+		return fmt.Errorf("go build: %w\n%s", err, out)
 	}
 	syscall.Sync() // else the first fsyncs of the nodes wait for all that the build has written
-	return Binaries(dir), nil
+	return nil
 }
 
-// Lockd returns the path of the server. It is that in LOCKD_BINARY, if that is set: the tests then
-// try another build.
-func (b Binaries) Lockd() string {
-	return cmp.Or(os.Getenv("LOCKD_BINARY"), filepath.Join(string(b), "lockd"))
-}
+// Lockd returns the path of the server.
+func (b Binaries) Lockd() string { return filepath.Join(string(b), "lockd") }
 
-// Lockctl returns the path of the command line tool. It is that in LOCKCTL_BINARY, if that is set.
-func (b Binaries) Lockctl() string {
-	return cmp.Or(os.Getenv("LOCKCTL_BINARY"), filepath.Join(string(b), "lockctl"))
-}
+// Lockctl returns the path of the command line tool.
+func (b Binaries) Lockctl() string { return filepath.Join(string(b), "lockctl") }
 
 // Root returns the root folder of this module: the nearest folder with cmd/lockd, from the
 // working directory upwards.
