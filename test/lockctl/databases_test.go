@@ -21,7 +21,7 @@ sql 'CREATE TABLE settings (version integer); INSERT INTO settings VALUES (0)'`
 func startPostgreSQL(t *testing.T) []step {
 	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb")
 	if len(found) == 0 {
-		t.Skip("PostgreSQL is not installed: see `make recipes`")
+		skipMissing(t, "PostgreSQL")
 	}
 	bin, dir := filepath.Dir(found[0]), databaseDir(t)
 	initdb := unprivileged(bin+"/initdb", "--no-sync", "--no-locale", "--auth=trust", "--username=shop", dir)
@@ -36,7 +36,8 @@ func startPostgreSQL(t *testing.T) []step {
 }
 
 func startMariaDB(t *testing.T) []step {
-	real.NeedTools(t, "recipes", "/usr/sbin/mariadbd", "mariadb")
+	needProgram(t, "/usr/sbin/mariadbd")
+	needProgram(t, "mariadb")
 	dir := databaseDir(t)
 	runDatabase(t, syscall.SIGKILL, "/usr/sbin/mariadbd", "--no-defaults", "--skip-networking", "--skip-grant-tables",
 		"--datadir="+dir, "--socket="+dir+"/socket", "--innodb-log-file-size=4M")

@@ -1,5 +1,4 @@
-// Package lockctl tests the command line with scripts that run lockctl against real
-// clusters of three nodes.
+// Package lockctl tests the command line with scripts that run lockctl against real clusters.
 //
 // A script is a file testdata/script/NAME.txtar, in the language of
 // github.com/rogpeppe/go-internal/testscript. Its first lines say what it proves. It finds
@@ -7,11 +6,16 @@
 // and, in NAME, a name that no other script uses. All scripts run in parallel on one cluster
 // and must not touch its nodes. A script whose file name begins with cluster_ has a cluster of
 // its own, and in NEW_CLIENTS and NEW_PEERS free addresses for one node more. One whose name
-// begins with noproc_ has a lockctl with the code for macOS. With -short, as in "make test", only
-// the cluster_ scripts run.
+// begins with noproc_ has a lockctl with the code for macOS.
+//
+// "make e2e" runs all scripts, with three nodes in each cluster. "make test" (-short) runs those
+// without a line "needs", with one node. Such a script must pass for any user on a very busy
+// machine, and its PATH has only lockd, lockctl and the POSIX tools in needs_test.go.
 //
 // These commands come on top of the language's own:
 //
+//	needs WHAT...            keep the script out of "make test", and skip the rest if
+//	                         this machine lacks something
 //	exits N PROGRAM ARG...   run it, and expect exit code N
 //	start PROC PROGRAM ARG...
 //	                         run it in the background as PROC, with its output in
@@ -25,6 +29,12 @@
 //	node VERB NAME           kill, stop, start, pause or resume a node, or wait until
 //	                         it is ready; NAME is n1, n2, n3, leader or all
 //
-// The condition [root] says that the tests run as root, and [namespaces] that they can also
-// create namespaces, as a container has. [installed] says that a node runs as a service here.
+// A script can need:
+//
+//	timing        that something happens within a few seconds, such as the renewal of a short lease
+//	three-nodes   n2 and n3
+//	root          that the tests run as root
+//	namespaces    that they can also create namespaces, as a container has
+//	no-service    that no node is installed on this machine
+//	PROGRAM       any other word is a program in PATH, which "make deps SUITE=e2e" must install
 package lockctl

@@ -202,8 +202,8 @@ func runSteps(t *testing.T, cluster *real.Cluster, all []step) {
 	var script strings.Builder
 	script.WriteString(pageHelpers)
 	for _, s := range all {
-		if _, err := exec.LookPath("jq"); err != nil && strings.Contains(s.Text, "jq ") {
-			t.Skip("jq is not installed")
+		if strings.Contains(s.Text, "jq ") {
+			needProgram(t, "jq")
 		}
 		fmt.Fprintf(&script, "%s\necho '%s'\n", s.Text, mark)
 	}

@@ -2,16 +2,17 @@ package lockctl
 
 import (
 	"flag"
-	"fmt"
 	"os"
+	"runtime"
 	"strconv"
 	"testing"
 
 	"lockd/test/real"
 )
 
-// parallelScripts is how many scripts run at the same time. They mostly wait.
-const parallelScripts = 8
+// The full suite mostly waits, so it runs several tests on each core. The short form keeps the cores busy, and
+// leaves -parallel alone.
+const testsPerCore, maxParallel = 4, 8
 
 // binaries are built once for all tests.
 var binaries real.Binaries
@@ -23,16 +24,16 @@ func TestMain(m *testing.M) {
 
 func prepared(m *testing.M) int {
 	flag.Parse()
-	if run := flag.Lookup("test.run").Value; testing.Short() && run.String() == "" {
-		_ = run.Set("TestScripts/^cluster_") // a string flag accepts any value
+	run, parallel := flag.Lookup("test.run").Value, flag.Lookup("test.parallel").Value
+	if testing.Short() && run.String() == "" {
+		_ = run.Set("^TestScripts") // a string flag accepts any value
 	}
-	parallel := parallelScripts
-	if raceDetector { // its processes are too slow for that many short leases
-		parallel /= 2
-	}
-	if err := flag.Set("test.parallel", strconv.Itoa(parallel)); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
+	if !testing.Short() {
+		n := min(testsPerCore*runtime.GOMAXPROCS(0), maxParallel)
+		if raceDetector { // its processes are too slow for that many short leases
+			n /= 2
+		}
+		_ = parallel.Set(strconv.Itoa(n)) // it is a number
 	}
 	return real.BuildAndRun(m, &binaries, raceDetector)
 }

@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -143,12 +142,6 @@ func readSection(t *testing.T, page, heading string) []step {
 
 // saveAsJob returns a step that writes the commands of s to job.sh.
 func saveAsJob(s step) []step { return shellSteps("cat >job.sh <<'EOF'\n" + s.Text + "EOF") }
-
-func needProgram(t *testing.T, program string) {
-	if _, err := exec.LookPath(program); program != "" && err != nil {
-		t.Skipf("%s is not installed: see `make recipes`", program)
-	}
-}
 
 func TestTheRecipesWork(t *testing.T) {
 	emptyState := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))

@@ -54,7 +54,7 @@ const springShutdown = `
 // The page's second block needs ShedLock, which Debian does not have.
 func testSpring(t *testing.T, page string) {
 	if _, err := os.Stat("/usr/share/java/spring3-context.jar"); err != nil {
-		t.Skip("Spring is not installed: see `make recipes`")
+		skipMissing(t, "Spring")
 	}
 	text, err := os.ReadFile(page)
 	if err != nil {

@@ -8,7 +8,6 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
@@ -36,9 +35,7 @@ export TF_HTTP_UNLOCK_ADDRESS=$LOCK_URL/v1/terraform/unlock?ref=infra
 
 // tofuCluster skips the test without OpenTofu.
 func tofuCluster(t *testing.T) *real.Cluster {
-	if _, err := exec.LookPath("tofu"); err != nil {
-		t.Skip("tofu is not installed: see `make recipes`")
-	}
+	needProgram(t, "tofu")
 	return real.Start(t, binaries, 1)
 }
 
@@ -140,7 +137,7 @@ grep -o 'plugin process exited\|signal: terminated' log | sort -u`
 func TestOpenTofuStopsItsProviderItselfWhenCancelled(t *testing.T) {
 	plugins := filepath.Join(real.Root(), "build/tofu/plugins")
 	if _, err := os.Stat(plugins); err != nil {
-		t.Skip("no provider is installed: see `make recipes`")
+		skipMissing(t, "a provider for OpenTofu")
 	}
 	recipe := readSection(t, filepath.Join(real.Root(), "docs/recipes/terraform.md"), "With lockctl run")
 	runSteps(t, tofuCluster(t), slices.Concat(shellSteps(fmt.Sprintf("plugins=%q", plugins)), saveAsJob(recipe[0]),
