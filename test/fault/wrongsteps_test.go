@@ -70,9 +70,9 @@ func TestAHolderThatUsesOnlyACutFollowerLosesItsLock(t *testing.T) {
 
 func runOnThreeMembers(t *testing.T, scripts ...string) {
 	if !real.Long() {
-		t.Skip("only in the long form")
+		t.Skip("part of 'make fault'")
 	}
-	real.NeedTools(t, "operations", "curl", "openssl", "setpriv", "useradd")
+	real.NeedTools(t, "fault", "curl", "openssl", "setpriv", "useradd")
 	inMemoryAndParallel(t)
 	needNamespaces(t)
 	s := newSite(t)

@@ -121,7 +121,7 @@ func (r *trial) giveUp(format string, args ...any) {
 	r.Helper()
 	r.note(format, args...)
 	r.expect(false, format, args...)
-	r.SkipNow()
+	r.Skipf("%s did not get through the row", r.service.name())
 }
 
 // measured adds a time to the table. The full form checks it against bound.
