@@ -10,12 +10,14 @@ ATTACK      ?= all
 LOAD        ?=
 ROW         ?=
 SEED        ?=
+SUITE       ?=
+# With NO_SKIPS=1, a missing tool or a test that skips unexpectedly is a failure.
+NO_SKIPS    ?=
 VERSIONS    ?= oldest newest nswag
 BASELINE    ?= main
 VERSION     = $(shell sed -n 's/^const Version = "\(.*\)"/\1/p' internal/buildinfo/buildinfo.go)
 PLATFORMS   ?= linux/amd64 linux/arm64 darwin/arm64
 STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
-MAVEN_PLUGINS = /usr/share/maven-repo/org/apache/maven/plugins
 MODULES     = $(dir $(wildcard go.mod */go.mod */*/go.mod */*/*/go.mod))
 # More flags for the benchmarks: run "go run . -help" in bench/ and in bench/peers/.
 BENCHFLAGS  ?=
@@ -29,11 +31,19 @@ BUILDFLAGS = -trimpath -gcflags=all=-dwarf=false '-toolexec=env GOGC=400 GOMEMLI
 export GOFLAGS := $(strip $(subst $(BUILDFLAGS),,$(shell $(GO) env GOFLAGS 2>/dev/null)) $(BUILDFLAGS))
 
 # "make lint" runs vet. Go's test cache does not know the programs that the tests build.
-TEST  = $(GO) test -vet=off -count=1 $(TESTFLAGS)
-SUITE = LOCKD_TEST_LENGTH=$(LENGTH) $(TEST)
+TEST = $(if $(NO_SKIPS),GO='$(GO)' "$(CURDIR)/scripts/test-without-skips",$(GO) test) -vet=off -count=1 $(TESTFLAGS)
+TEST_AT_LENGTH = LOCKD_TEST_LENGTH=$(LENGTH) $(TEST)
+# A suite begins with NEED_TOOLS, or with WANT_TOOLS if most of it runs without them.
+NEED_TOOLS = @scripts/deps check $@
+WANT_TOOLS = $(NEED_TOOLS) $(if $(NO_SKIPS),,|| echo 'The tests that need these will be skipped.')
+# "make dist" and "make docs" install their own tools if root runs them.
+GET_TOOLS = @scripts/deps $$([ $$(id -u) = 0 ] && echo install || echo check) $@
+BUILD_ETCD = $(GO) build -C bench/peers/etcdserver -o ../../../bin/peers/etcd .
 WITH_RACE = CGO_ENABLED=1 TESTFLAGS='-race -timeout 40m'
 # "make test" runs all packages but these, which have targets of their own.
 SUITES = attack badnode clients compat disk e2e fault jobs load sdk sim slow virtual $(call by_length,lockctl)
+# The packages that do more with LENGTH=long or as root. CI runs them a second time.
+LONG_OR_ROOT = $(addprefix ./,$(sort $(dir $(shell git grep -lE 'testing.Short|os.Gete?uid' -- '*_test.go' ':!packaging'))))
 # by_length returns its first argument if LENGTH is long, and else its second.
 by_length = $(if $(filter long,$(LENGTH)),$1,$2)
 $(if $(filter short long,$(LENGTH)),,$(error LENGTH is "$(LENGTH)": choose short or long))
@@ -99,116 +109,106 @@ lint: ## run the linters of all languages, and govulncheck
 	scripts/lint/run.sh
 	scripts/vulncheck.sh
 
-compat: compat-deps ## check that no promised name, flag, route or metric has gone
+compat: ## check that no promised name, flag, route or metric has gone
+	$(NEED_TOOLS)
 	$(TEST) ./test/compat $(COMPATFLAGS)
 
-##+ Suites that CI runs, too. As root on Debian, each installs its tools.
+deps: ## install the tools of all suites on Debian (SUITE=e2e: of one); it starts no service
+	@scripts/deps install $(SUITE)
 
-test-long: ## run "make test LENGTH=long" only for the packages that have a short form
-	@$(MAKE) -s test LENGTH=long PACKAGES='$(addprefix ./,$(sort $(dir $(shell git grep -lF testing.Short -- '*.go'))))'
+##+ Suites that CI runs, too
 
 e2e: LENGTH = short
-e2e: e2e-deps ## test real nodes, lockctl and the Go client, and run the examples of the manual
-	$(SUITE) -p 1 -parallel 4 -skip 'TestTheRecipesWork|TestOpenTofu|FromAGitURL' $(addprefix ./test/,e2e lockctl badnode sdk)
+e2e: ## test real nodes, lockctl and the Go client, and run the examples of the manual (LENGTH=long: every wrong step and crash, as root)
+	$(WANT_TOOLS)
+	$(TEST_AT_LENGTH) -p 1 -parallel 4 $(call by_length,-timeout 1h) -skip 'TestTheRecipesWork|TestOpenTofu|FromAGitURL' \
+		$(addprefix ./test/,e2e lockctl badnode sdk)
 
 bench-check: ## compare the allocations of the hot paths with bench/check/baseline.txt
 	cd bench && $(GO) run ./check
 
-browser: browser-deps ## test the web page in Chromium (LOCKD_SCREENSHOTS=DIR keeps pictures)
+browser: ## test the web page in Chromium (LOCKD_SCREENSHOTS=DIR keeps pictures)
+	$(NEED_TOOLS)
 	cd test/tools/browser && $(TEST) -exec ./own-network.sh .
 
-operations: fault-deps ## run every command of docs/OPERATIONS.md, and upgrades under load (root, 5 minutes)
-	@scripts/install-tools.sh curl=curl openssl=openssl setpriv=util-linux useradd=passwd /bin/kill=procps
+operations: ## run every command of docs/OPERATIONS.md, and upgrades under load (root, 5 minutes)
+	$(NEED_TOOLS)
 	$(TEST) -parallel 6 -run TestOperations ./test/fault
 
 recipes: ## run docs/recipes (Ansible, sshd, databases, adb, HAProxy and Spring from Debian, OpenTofu from conda-forge) and clients generated from openapi.yaml
-	@$(MAKE) -s http-deps lockctl-deps || echo 'The recipes that need these tools will be skipped.'
-	@scripts/install-tools.sh ansible-playbook=ansible-core || echo 'The recipe for Ansible will be skipped.'
-	@$(MAKE) -s ssh-deps || echo 'The recipes that need sshd will be skipped.'
-	@$(MAKE) -s database-deps || echo 'The recipes for databases will be skipped.'
-	@scripts/install-tools.sh adb=adb || echo 'The recipe for adb will be skipped.'
-	@scripts/install-tools.sh haproxy=haproxy || echo 'The recipe for HAProxy will be skipped.'
-	@$(MAKE) -s java-deps && scripts/install-tools.sh /usr/share/java/spring3-context.jar=libspring-context-java || \
-		echo 'The recipe for Spring will be skipped.'
-	@test -d build/tofu/plugins || micromamba create -q -y -p "$(CURDIR)/build/tofu" -c conda-forge opentofu terraform-provider-external || \
-		echo 'Tests of the recipe for Terraform will be skipped: install micromamba.'
+	$(WANT_TOOLS)
 	PATH="$$PATH:/usr/sbin:$(CURDIR)/build/tofu/bin" $(TEST) -v -run 'TestTheRecipesWork|TestOpenTofu' ./test/lockctl
-	@scripts/install-tools.sh npm=npm
 	cd test/tools/generated && $(TEST) .
 
-clients: drivers ## run the same scenarios against the clients for Go, Python, TypeScript and Java
-	cd test/clients && LOCKD_DRIVERS="$(CURDIR)/build/clients" $(TEST) -parallel 4 -timeout 40m
+clients: LENGTH = short
+clients: ## run the same scenarios against the clients for Go, Python, TypeScript and Java (LENGTH=long: more faults; SEED=N: others)
+	$(NEED_TOOLS)
+	test/clients/install.sh "$(CURDIR)/build/clients"
+	cd test/clients && LOCKD_DRIVERS="$(CURDIR)/build/clients" $(TEST_AT_LENGTH) -parallel 4 -timeout 1h $(if $(SEED),-seed $(SEED))
 	$(TEST) -run FromAGitURL ./test/sdk
 
-drivers: http-deps java-deps # install the clients and their test programs in build/clients
-	@scripts/install-tools.sh npm=npm mypy=mypy /usr/bin/pip3=python3-pip tinyproxy=tinyproxy-bin /usr/bin/gunicorn=gunicorn \
-		uwsgi_python3=uwsgi-plugin-python3 $(foreach p,gevent eventlet freezegun pytest,/usr/lib/python3/dist-packages/$p=python3-$p) \
-		/usr/lib/python3/dist-packages/nest_asyncio.py=python3-nest-asyncio
-	test/clients/install.sh "$(CURDIR)/build/clients"
-
-java: java-deps ## build the Java client with Maven from Debian's packages, and run its JUnit tests
-	@scripts/install-tools.sh /usr/share/java/tomcat10-catalina.jar=libtomcat10-java
+java: ## build the Java client with Maven from Debian's packages, and run its JUnit tests
+	$(NEED_TOOLS)
 	$(GO) build -o build/java/ ./cmd/lockd
 	rm -rf clients/java/target
 	cd clients/java && PATH="$(CURDIR)/build/java:$$PATH" MAVEN_OPTS=-XX:TieredStopAtLevel=1 mvn -B -o \
 		-Dmaven.repo.local=/usr/share/maven-repo -Dmaven.compiler.failOnWarning -Dlockd.required package
 
-packages: fault-deps dist-deps debian-deps ## test the release, the packages, the image, the manifests, and the manual's crontabs and units (root)
-	@scripts/install-tools.sh systemd-nspawn=systemd-container curl=curl pgrep=procps
-	cd packaging && LOCKD_DEBIAN="$(DEBIAN_ROOT)" $(TEST) -parallel 6
+packages: ## test the release, the packages, the image, the manifests, and the manual's crontabs and units (root)
+	$(NEED_TOOLS)
+	cd packaging && LOCKD_DEBIAN="$$(../scripts/build-debian root)" $(TEST) -parallel 6
 
-bench-test: ## test the benchmark program itself
-	cd bench && $(TEST) $$($(GO) list -e -find ./... | grep -v /bench/peers)
+bench-test: LENGTH = short
+bench-test: ## test the benchmark program itself (LENGTH=long: also its clients of other services, against real servers)
+	$(call by_length,$(WANT_TOOLS))
+	$(call by_length,$(MAKE) -s build && $(BUILD_ETCD))
+	cd bench && $(TEST) $(call by_length,-p 1 ./...,$$($(GO) list -e -find ./... | grep -v /bench/peers))
 
 ##+ Long suites. CI runs them with LENGTH=short.
 
-soak: sim virtual ## run the simulation for an hour (SOAK=4h for more), then 100 hours of virtual time
-
-sim: # the first half of "make soak"
+sim: ## run the simulation for an hour (SOAK=4h for more)
 	$(call by_length,LOCKD_SIM_SEEDS=1000000 LOCKD_SIM_TIME=$(SOAK)) $(TEST) $(call by_length,-v -timeout 0) ./test/sim
 
-virtual: # the second half
+virtual: ## run real Raft nodes with faults for 100 hours of virtual time
 	$(TEST) ./test/virtual $(call by_length,-v -timeout 0 -hours 100)
 
-fault: fault-deps ## cut, delay, pause and kill real nodes (root, 25 minutes)
-	$(SUITE) $(call by_length,-v -timeout 40m) -skip TestOperations ./test/fault
+fault: ## cut, delay, pause and kill real nodes (root, 25 minutes)
+	$(NEED_TOOLS)
+	$(TEST_AT_LENGTH) $(call by_length,-v -timeout 40m) -skip TestOperations ./test/fault
 
-jobs: ssh-deps lockctl-deps ## cancel, pause and kill real jobs, and judge by what they write (Linux, 4 minutes; SEED=N: another order)
-	$(SUITE) $(call by_length,-v) ./test/jobs $(if $(SEED),-seed $(SEED))
+jobs: ## cancel, pause and kill real jobs, and judge by what they write (Linux, 4 minutes; SEED=N: another order)
+	$(NEED_TOOLS)
+	$(TEST_AT_LENGTH) $(call by_length,-v) ./test/jobs $(if $(SEED),-seed $(SEED))
 
-crowd: drivers ## run many callers on each client, with cancellations and faults (Linux, about 12 minutes; SEED=N: others)
-	LOCKD_DRIVERS="$(CURDIR)/build/clients" $(SUITE) -v -parallel 4 -timeout 40m -run TestCrowdSurvivesFaults \
-		./test/clients $(if $(SEED),-seed $(SEED))
-
-disk: disk-deps ## run every disk fault, and 40 power cuts of all nodes (root)
+disk: ## run every disk fault, and 40 power cuts of all nodes (root)
+	$(NEED_TOOLS)
 	cd test/tools/forgetful && $(TEST) ./...
-	$(SUITE) $(call by_length,-v -timeout 30m) ./test/disk
+	$(TEST_AT_LENGTH) $(call by_length,-v -timeout 30m) ./test/disk
 
 slow: ## print what slow disks, stalls, pauses and long links cost, beside etcd (root, 20 minutes; ROW=fsync-2s: one row)
-	@$(MAKE) -s fault-deps || echo 'The rows that pause a disk will be skipped.'
-	@$(call by_length,$(MAKE) -s etcd-deps || echo 'The rows of etcd will be skipped.')
-	$(SUITE) $(call by_length,-v -timeout 1h,-parallel 8) $(if $(ROW),-run 'TestRows/$(ROW)') ./test/slow
+	$(WANT_TOOLS)
+	$(call by_length,$(BUILD_ETCD) $(if $(NO_SKIPS),,|| echo 'The rows of etcd will be skipped.'))
+	$(TEST_AT_LENGTH) $(call by_length,-v -timeout 1h,-parallel 8) $(if $(ROW),-run 'TestRows/$(ROW)') ./test/slow
 
 attack: ## measure what other clients notice of all attacks (Linux, 26 minutes; ATTACK=typical: 8)
-	$(SUITE) $(call by_length,-v -timeout 3h -run TestEvery) ./test/attack -attacks $(ATTACK)
+	$(TEST_AT_LENGTH) $(call by_length,-v -timeout 3h -run TestEvery) ./test/attack -attacks $(ATTACK)
 
 load: ## run 200 000 acquires and releases against nodes with the race detector (LOAD=N for another number)
-	$(SUITE) -v -timeout 30m ./test/load $(if $(LOAD),-operations $(LOAD))
+	$(TEST_AT_LENGTH) -v -timeout 30m ./test/load $(if $(LOAD),-operations $(LOAD))
 
 ##+ Long suites that CI leaves out
 
-race: test-deps ## run all tests of the packages, and the short suites, with the race detector (30 minutes)
+race: ## run all tests of the packages, and the short suites, with the race detector (30 minutes)
+	$(WANT_TOOLS)
 	@$(MAKE) test LENGTH=long $(WITH_RACE)
-	@$(MAKE) -o fault-deps -o disk-deps e2e soak slow fault disk attack load LENGTH=short $(WITH_RACE)
+	@$(MAKE) e2e sim virtual slow fault disk attack load LENGTH=short $(WITH_RACE)
 
-versions: http-deps java-deps ## test each client on its oldest and the newest language version, and NSwag (micromamba; VERSIONS=newest: one step)
-	@scripts/install-tools.sh npm=npm
+versions: ## test each client on its oldest and the newest language version, and NSwag (micromamba; VERSIONS=newest: one step)
+	$(NEED_TOOLS)
 	test/clients/versions.sh $(VERSIONS)
 
-members: disk-deps ## kill nodes at each write of init, join and recover, and empty directories in every order (root)
-	$(SUITE) -v -parallel 4 -timeout 30m -run 'EachWrite|EmptiedDirectories' ./test/e2e
-
-mutants: test-deps compat-deps ## check that tests catch deliberate faults in the files changed since main (SINCE=COMMIT, MUTANTS=all or names, JOBS=2)
+mutants: ## check that tests catch deliberate faults in the files changed since main (SINCE=COMMIT, MUTANTS=all or names, JOBS=2)
+	$(WANT_TOOLS)
 	$(GO) run ./test/mutants $(if $(SINCE),-since '$(SINCE)') $(if $(JOBS),-jobs $(JOBS)) $(MUTANTS)
 
 search: ## try every short sequence of moves on the lock table (5 CPU minutes)
@@ -227,23 +227,26 @@ fuzz: ## run every fuzz test for FUZZTIME (30s)
 bench: build ## measure three nodes: cycles, hand-offs, memory, failover
 	cd bench && $(GO) run . -lockd ../bin/lockd $(BENCHFLAGS)
 
-bench-clients: build bench-clients-deps ## compare each client with an etcd client, in its language if possible; writes docs/bench (7 minutes)
+bench-clients: build ## compare each client with an etcd client, in its language if possible; writes docs/bench (7 minutes)
+	$(NEED_TOOLS)
+	$(BUILD_ETCD)
+	bench/peers/callers/build.sh
+	cd bench/peers && $(GO) build -o ../../bin/peers/peers .
 	cd bench/peers && ../../bin/peers/peers -peers etcd -workloads C1,C2,J1 -clients 1,64,1024 -seconds 1.5 -java-warm-up 10s \
 		-title 'The speed of the clients' -markdown ../../docs/bench/clients.md $(PEERSFLAGS)
 
-bench-peers: build bench-peers-deps ## compare lockd with etcd, ZooKeeper and Redis; writes docs/bench (22 minutes)
+bench-peers: build ## compare lockd with etcd, ZooKeeper and Redis; writes docs/bench (22 minutes)
+	$(NEED_TOOLS) || echo "Without them, run: make bench-peers PEERSFLAGS='-peers etcd'"
+	$(BUILD_ETCD)
 	cd bench/peers && $(GO) run . -markdown ../../docs/bench/peers.md -svg ../../docs/bench/peers.svg $(PEERSFLAGS)
-
-bench-peers-test: build bench-peers-deps ## test the clients of the other services against real servers
-	cd bench/peers && $(TEST) -p 1 ./...
-
-margin: ## measure how early lockctl run stops its command when a lock is lost (80 s)
-	$(SUITE) -v -run TestWhatALostLock ./test/lockctl
 
 bench-baseline: ## renew bench/check/baseline.txt
 	cd bench && $(GO) run ./check -update
 
 ##+ Release and document
+
+release-check: ## run everything that CI leaves out, and resume where it stopped (root, hours; SUITE=fault: one suite)
+	@scripts/release-check run $(SUITE)
 
 compat-record: ## add what is new to the lists of "make compat"; it refuses if something has gone
 	@$(MAKE) -s compat COMPATFLAGS='-run TestNothingHasGone -record $(BASELINE) $(if $(TREE),-tree $(abspath $(TREE)))'
@@ -254,7 +257,8 @@ pin: ## write what the released levels do into test/levels, with each release's 
 version:
 	@echo $(VERSION)
 
-dist: $(if $(SKIP_CLIENTS),,dist-deps) ## build a release in dist: archives, .deb, .rpm, images, wheel, npm tarball, jar, SBOMs and checksums
+dist: ## build a release in dist: archives, .deb, .rpm, images, wheel, npm tarball, jar, SBOMs and checksums
+	$(if $(SKIP_CLIENTS),,$(GET_TOOLS) || { echo 'To leave out the packages of the clients, run: make dist SKIP_CLIENTS=1'; exit 1; })
 	rm -rf dist
 	cd packaging && $(GO) run . -version $(VERSION) $(if $(SKIP_CLIENTS),-skip-clients) $(PLATFORMS)
 	@ls dist
@@ -263,7 +267,7 @@ image: ## build the container image, and the programs' packages, for this machin
 	@$(MAKE) -s dist SKIP_CLIENTS=1 PLATFORMS=linux/$$($(GO) env GOARCH)
 
 docs: ## write the documentation as a site with a search, to build/docs
-	@/usr/bin/python3 -c 'import furo, myst_parser' 2>/dev/null || scripts/install-tools.sh furo=furo myst_parser=python3-myst-parser
+	$(GET_TOOLS)
 	/usr/bin/python3 -m sphinx -q -E -W --keep-going -c docs -d build/doctrees . build/docs
 	@echo '<meta http-equiv="refresh" content="0; url=docs/README.html">' >build/docs/index.html
 	@echo 'Open build/docs/index.html in a browser.'
@@ -274,88 +278,3 @@ reference: ## write the tables in docs/reference again, from the code
 man: ## write the manual pages of lockctl to build/man/man1
 	$(GO) run ./cmd/lockctl man build/man/man1
 	@echo 'Read one with: man -M build/man lockctl-run'
-
-# These targets install tools for the ones above. The help does not list them.
-
-test-deps: e2e-deps
-	@$(MAKE) -s fault-deps || echo 'The tests that need network namespaces will be skipped.'
-
-e2e-deps:
-	@$(MAKE) -s http-deps || echo 'Programs in docs/HTTP.md will be skipped.'
-	@$(MAKE) -s lockctl-deps || echo 'The tests of lockctl that need these tools will be skipped.'
-	@$(MAKE) -s ssh-deps || echo 'The tests over ssh will be skipped.'
-	@$(MAKE) -s metrics-deps || echo 'The tests of the alerts will be skipped.'
-	@$(MAKE) -s disk-deps || echo 'The tests that need a failing disk will be skipped.'
-
-bench-peers-deps: etcd-deps
-	@scripts/install-tools.sh /usr/share/java/zookeeper.jar=zookeeper java=default-jre-headless redis-server=redis-server || \
-		echo "Without them, run: make bench-peers PEERSFLAGS='-peers etcd'"
-	@scripts/install-tools.sh etcdctl=etcd-client /usr/bin/python3=python3 || echo 'The workloads J1, J2 and J4 need them.'
-
-bench-clients-deps: etcd-deps
-	@scripts/install-tools.sh etcdctl=etcd-client /usr/bin/python3=python3 npm=npm javac=default-jdk-headless \
-		/usr/lib/python3/dist-packages/etcd3=python3-etcd3
-	bench/peers/callers/build.sh
-	cd bench/peers && $(GO) build -o ../../bin/peers/peers .
-
-browser-deps:
-	@scripts/install-tools.sh chromium=chromium ip=iproute2
-
-compat-deps: java-deps
-	@scripts/install-tools.sh python3=python3 npm=npm
-
-database-deps:
-	@scripts/install-tools.sh $(firstword $(wildcard /usr/lib/postgresql/*/bin/initdb) initdb)=postgresql setpriv=util-linux \
-		/usr/sbin/mariadbd=mariadb-server-core mariadb=mariadb-client-core sqlite3=sqlite3
-
-# DEBIAN_ROOT is the system that "make packages" boots. All clones share it. It is built again when these lines change.
-# debootstrap fails to order the packages of cron, so apt installs it afterwards.
-DEBOOTSTRAP = --variant=minbase --include=systemd,systemd-sysv,rpm,passwd,logrotate --exclude=cron,cron-daemon-common trixie
-DEBIAN_TOOLS = cron curl dbus jq libfaketime make procps
-DEBIAN_ROOT = /var/cache/lockd-tests/debian
-DEBIAN_STAMP = $(DEBIAN_ROOT)/.built-$(firstword $(shell echo $(DEBOOTSTRAP) $(DEBIAN_TOOLS) | cksum))
-debian-deps: $(DEBIAN_STAMP)
-$(DEBIAN_STAMP):
-	@scripts/install-tools.sh debootstrap=debootstrap
-	rm -rf --one-file-system $(@D) && install -d -m 700 $(dir $(@D))
-	debootstrap $(DEBOOTSTRAP) $(@D) >/dev/null
-	DEBIAN_FRONTEND=noninteractive chroot $(@D) apt-get install -qq -y -o Dpkg::Use-Pty=0 \
-		--no-install-recommends $(DEBIAN_TOOLS) >/dev/null
-	chroot $(@D) apt-get clean
-	touch $@
-
-disk-deps:
-	@scripts/install-tools.sh strace=strace mkfs.ext4=e2fsprogs e2fsck=e2fsprogs findmnt=util-linux fusermount3=fuse3
-	cd test/tools && $(GO) mod download github.com/hanwen/go-fuse/v2
-
-dist-deps:
-	@$(MAKE) -s java-deps && scripts/install-tools.sh npm=npm /usr/bin/pip3=python3-pip \
-		$$(/usr/bin/python3 -c 'import setuptools, wheel' 2>/dev/null || echo setuptools=python3-setuptools bdist_wheel=python3-wheel) || \
-		{ echo 'The packages of the clients need these. To leave them out, run: make dist SKIP_CLIENTS=1'; exit 1; }
-
-etcd-deps:
-	@mkdir -p bin/peers
-	cd bench/peers/etcdserver && $(GO) build -o ../../../bin/peers/etcd .
-
-fault-deps:
-	@scripts/install-tools.sh ip=iproute2 iptables=iptables mkfs.ext4=e2fsprogs fsfreeze=util-linux mount=mount
-
-http-deps:
-	@scripts/install-tools.sh curl=curl python3=python3 node=nodejs
-
-java-deps:
-	@scripts/install-tools.sh javac=default-jdk-headless mvn=maven /usr/share/java/jackson-core.jar=libjackson2-core-java \
-		/usr/share/java/junit-jupiter-engine.jar=junit5 $(MAVEN_PLUGINS)/maven-surefire-plugin=libsurefire-java \
-		$(foreach p,compiler resources jar,$(MAVEN_PLUGINS)/maven-$p-plugin=libmaven-$p-plugin-java)
-
-lockctl-deps:
-	@scripts/install-tools.sh jq=jq tmux=tmux less=less man=man-db zsh=zsh fish=fish tcsh=tcsh ps=procps script=bsdutils setcap=libcap2-bin
-
-metrics-deps:
-	@scripts/install-tools.sh promtool=prometheus
-
-# The tests start their own sshd. The file keeps a newly installed package from opening port 22.
-ssh-deps:
-	@if [ ! -e /usr/sbin/sshd ] && [ -w /etc/debian_version ]; then mkdir -p /etc/ssh && touch /etc/ssh/sshd_not_to_be_run && \
-		echo 'Installing sshd. Its service stays off until you remove /etc/ssh/sshd_not_to_be_run.'; fi
-	@scripts/install-tools.sh ssh=openssh-client /usr/sbin/sshd=openssh-server rsync=rsync

@@ -74,7 +74,7 @@ type machine struct {
 func boot(t *testing.T, host, packages string) *machine {
 	debian := os.Getenv("LOCKD_DEBIAN")
 	if debian == "" {
-		t.Skip("this test needs a Debian from debootstrap: run 'make packages' as root")
+		t.Skip("this test needs a Debian from debootstrap: run 'make deps packages SUITE=packages' as root")
 	}
 	root := filepath.Join(t.TempDir(), host)
 	// Each systemd needs control groups of its own.

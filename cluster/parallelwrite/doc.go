@@ -53,6 +53,6 @@
 //
 // The rules are kept from outside, by wrapping raft's stores and transport. That relies on the
 // order of this version's calls, for example that it stores a term before it acts in it. Before
-// taking another version, check each rule against its source, and run "make soak mutants MUTANTS=cluster".
+// taking another version, check each rule against its source, and run "make sim virtual mutants MUTANTS=cluster".
 // Version 1.8.0 also does not build with raft-boltdb v2.3.1, which stores the votes.
 package parallelwrite

@@ -55,7 +55,7 @@ linter_of() {
 	esac
 }
 
-scripts/install-tools.sh git=git npm=npm shellcheck=shellcheck checkstyle=checkstyle
+scripts/deps check lint
 mkdir -p "$tools"
 install_ruff
 install_eslint

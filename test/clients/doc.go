@@ -14,7 +14,7 @@
 // # The crowd test
 //
 // TestCrowdSurvivesFaults runs many callers on one client, while it injects faults. "make clients" runs
-// each fault once, and "make crowd" ten times. The flag -seed decides the calls and the order of the
+// each fault once, and "make clients LENGTH=long" ten times. The flag -seed decides the calls and the order of the
 // faults, but not the scheduling, so a failure may need several runs to recur.
 //
 // The programs in testdata/crowd only make calls and report them. Each line of their input starts a

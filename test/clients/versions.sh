@@ -5,6 +5,8 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
 tools=$PWD/build/.versions
+go_test=(go test)
+[[ -z ${NO_SKIPS:-} ]] || go_test=("$PWD/scripts/test-without-skips")
 export GOTOOLCHAIN=local npm_config_update_notifier=false PIP_DISABLE_PIP_VERSION_CHECK=1
 
 # provide NAME PACKAGE... installs packages and puts them first in PATH. Each language has a folder of
@@ -70,7 +72,7 @@ test_clients() {
 	install_languages
 	build_packages
 	go vet ./client/...
-	go test -count=1 ./client/... ./test/sdk
+	"${go_test[@]}" -count=1 ./client/... ./test/sdk
 	without_warnings '^\[WARNING\] (?!Tests run:)' make java # some tests skip an old JDK
 	make clients
 	"$tsc" --noEmit --strict --target es2022 --module nodenext --lib esnext --types node \
@@ -79,7 +81,8 @@ test_clients() {
 
 test_nswag() {
 	provide dotnet dotnet-sdk=10 dotnet-aspnetcore=10
-	TEST_DOTNET=$tools/dotnet/lib/dotnet go test -C test/tools/generated -count=1 -run NSwag .
+	cd test/tools/generated
+	TEST_DOTNET=$tools/dotnet/lib/dotnet "${go_test[@]}" -count=1 -run NSwag .
 }
 
 if ! command -v micromamba >/dev/null; then

@@ -99,7 +99,7 @@ func (o *operator) setUp() {
 
 func TestANodeMayBeKilledAtEachWriteOfInitAndJoin(t *testing.T) {
 	t.Parallel()
-	real.NeedRoot(t, "disk", "strace")
+	real.NeedRoot(t, "e2e", "strace")
 	for i, name := range []string{"n1", "n2", "n3"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -128,7 +128,7 @@ func TestEachAlertFiresInItsFaultOnlyAndHasASection(t *testing.T) {
 		}
 	}
 	if _, err := exec.LookPath("promtool"); err != nil {
-		t.Skip("promtool is missing; `make e2e` installs it")
+		t.Skip("promtool is missing: run 'make deps SUITE=e2e'")
 	}
 	queries := "groups:\n- name: dashboard\n  rules:\n"
 	for i, m := range regexp.MustCompile(`"expr": (".*")`).FindAllStringSubmatch(projectFile(t, "deploy/grafana/lockd.json"), -1) {

@@ -96,7 +96,7 @@ func pagePrograms(t *testing.T) []pageProgram {
 		}
 		if missing := p.missingTool(); missing != "" {
 			t.Run(p.name, func(t *testing.T) {
-				t.Skipf("%s is missing: run 'make e2e' as root on Debian, or install it", missing)
+				t.Skipf("%s is missing: run 'make deps SUITE=e2e'", missing)
 			})
 			continue
 		}
@@ -183,7 +183,7 @@ func loseAnswers(t *testing.T, n *real.Node) string {
 func TestThePagesResponsesAreReal(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("curl"); err != nil {
-		t.Skip("curl is missing: run 'make e2e' as root on Debian, or install it")
+		t.Skip("curl is missing: run 'make deps SUITE=e2e'")
 	}
 	examples, _ := pageBlocks(t)
 	if len(examples) == 0 || len(examples)%2 != 0 {

@@ -175,7 +175,7 @@ func TestOldMembersStopAfterARecovery(t *testing.T) {
 
 func TestRecoverMayBeKilledAtEachWrite(t *testing.T) {
 	t.Parallel()
-	real.NeedRoot(t, "disk", "strace")
+	real.NeedRoot(t, "e2e", "strace")
 	c := real.Start(t, binaries, 1)
 	n, k := c.Nodes[0], newCaller(t, c)
 	token := k.acquireKey("kept", "first").Token

@@ -152,7 +152,7 @@ func (s *scene) join(n *real.Node, output string) {
 // file in its directory. call is the beginning of that call's name.
 func (s *scene) killAt(n *real.Node, call, file, command string, args ...string) {
 	s.Helper()
-	real.NeedRoot(s, "disk", "strace")
+	real.NeedRoot(s, "e2e", "strace")
 	n.Prefix = []string{
 		"strace", "-D", "-f", "-o/dev/null", "-P", filepath.Join(n.Dir, file), "-einject=/^" + call + ":signal=KILL",
 	}

@@ -47,8 +47,8 @@ func ByLength[T any](long, short T) T {
 	return short
 }
 
-// NeedRoot skips the test unless it runs as root and the tools are installed. The message names
-// the make target that runs the tests and installs the tools.
+// NeedRoot skips the test unless it runs as root and the tools are installed. target is the make
+// target that runs the test.
 func NeedRoot(tb testing.TB, target string, tools ...string) {
 	tb.Helper()
 	if os.Geteuid() != 0 {
@@ -62,7 +62,7 @@ func NeedTools(tb testing.TB, target string, tools ...string) {
 	tb.Helper()
 	for _, tool := range tools {
 		if _, err := exec.LookPath(tool); err != nil {
-			tb.Skipf("%s is missing: run 'make %s' as root on Debian, or install the package that has it", tool, target)
+			tb.Skipf("%s is missing: run 'make deps SUITE=%s'", tool, target)
 		}
 	}
 }

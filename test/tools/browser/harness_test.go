@@ -119,7 +119,7 @@ type tab struct {
 func newBrowser(t *testing.T) *tab {
 	path, err := exec.LookPath("chromium")
 	if err != nil {
-		t.Skip("Chromium is missing; `make browser` installs it")
+		t.Skip("Chromium is missing: run 'make deps SUITE=browser'")
 	}
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.WindowSize(1280, 900))
 	ctx, cancel := chromedp.NewExecAllocator(context.Background(), options...)

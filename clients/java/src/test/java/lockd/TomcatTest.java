@@ -20,7 +20,8 @@ class TomcatTest extends WithNode {
 
     @Test
     void redeploysLeaveNoClassLoaderAndNoThread(@TempDir Path base) throws Exception {
-        assumeTrue(Files.exists(Path.of("/usr/share/java/tomcat10-catalina.jar")), "Tomcat is missing: run make java");
+        assumeTrue(Files.exists(Path.of("/usr/share/java/tomcat10-catalina.jar")),
+                "Tomcat is missing: run 'make deps SUITE=java'");
         String jar = Jvm.packClient(Files.createDirectories(base.resolve("app/WEB-INF/lib")));
         Jvm.runTool("javac", "-cp", TOMCAT + ":" + jar, "-d", base + "/app/WEB-INF/classes",
                 "src/test/tomcat/Application.java");
