@@ -88,7 +88,11 @@ func setUpScript(env *testscript.Env, name string, shared *real.Cluster) error {
 	env.Setenv("HOME", env.WorkDir)
 	env.Setenv("GORACE", "atexit_sleep_ms=0") // or each lockctl with the race detector takes a second to exit
 	env.Setenv("LOCKD_ADDR", s.cluster.URLs())
-	env.Setenv("NODES", filepath.Dir(s.cluster.Nodes[0].Socket()))
+	// An address cannot contain a space, as the absolute path may.
+	if err := os.Symlink(filepath.Dir(s.cluster.Nodes[0].Socket()), filepath.Join(env.WorkDir, "nodes")); err != nil {
+		return err
+	}
+	env.Setenv("NODES", "nodes")
 	env.Setenv("PATH", string(binaries)+string(filepath.ListSeparator)+env.Getenv("PATH"))
 	if strings.HasPrefix(name, "noproc_") {
 		return useBuildWithoutProc(tb, env)
