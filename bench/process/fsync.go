@@ -1,16 +1,14 @@
 package process
 
 import (
-	"sync/atomic"
 	"time"
+
+	"lockd/test/fsyncdelay"
 )
 
 // A SlowDisk delays each fsync and fdatasync of the processes whose Command names it. The zero
-// value has no delay yet, so that a service can start at full speed.
-//
-// It works like Fsync in test/real, which belongs to another module: a seccomp filter hands the two
-// calls to this process, and all other calls run at full speed. It needs Linux 5.19.
-type SlowDisk struct{ delay atomic.Int64 }
+// value has no delay yet, so that a service can start at full speed. It needs Linux 5.19.
+type SlowDisk struct{ delayer fsyncdelay.Delayer }
 
 // NewSlowDisk returns nil, which stands for the real disk, if delay is zero. Otherwise it returns a
 // SlowDisk and a function that turns the delay on.
@@ -19,5 +17,5 @@ func NewSlowDisk(delay time.Duration) (disk *SlowDisk, slowDown func()) {
 		return nil, func() {}
 	}
 	disk = new(SlowDisk)
-	return disk, func() { disk.delay.Store(int64(delay)) }
+	return disk, func() { disk.delayer.Delay(delay) }
 }

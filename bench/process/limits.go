@@ -9,8 +9,6 @@ const (
 	// every readyPoll.
 	readyTimeout = 60 * time.Second
 	readyPoll    = 10 * time.Millisecond
-	// detachPollMS is how often a SlowDisk checks whether its process has exited.
-	detachPollMS = 20
 	// LastLines returns at most lastLines lines and maxLastBytes bytes.
 	lastLines    = 20
 	maxLastBytes = 8 << 10

@@ -51,7 +51,7 @@ func (p *Process) run(started chan<- error) {
 	runtime.LockOSThread()
 	defer close(p.ended)
 	if p.command.Disk != nil {
-		detach, err := p.command.Disk.attach()
+		detach, err := p.command.Disk.delayer.Attach()
 		if err != nil {
 			started <- err
 			return

@@ -1,20 +1,18 @@
-package real
+package fsyncdelay
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"os/exec"
 	"runtime"
 	"sync"
-	"testing"
 	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
 
-// stopCheckMS is how often serve looks whether its process has exited.
+// stopCheckMS is how often serve checks whether it must stop.
 const stopCheckMS = 20
 
 // notification and response are struct seccomp_notif and struct seccomp_notif_resp of
@@ -31,21 +29,22 @@ type (
 	}
 )
 
-// NewFsync returns an Fsync without a delay. It skips the test if the kernel cannot delay calls.
-func NewFsync(tb testing.TB) *Fsync {
-	tb.Helper()
-	probed := make(chan error)
-	go func() {
-		listener, err := filterThread()
-		if err == nil {
-			err = unix.Close(listener)
-		}
-		probed <- err
-	}()
-	if err := <-probed; err != nil {
-		tb.Skipf("slow disks need Linux 5.19 with seccomp notifications: %v", err)
+// Attach delays the fsyncs of the calling goroutine and of the processes that it starts. It locks the
+// goroutine to its thread for good. Call detach after the processes have exited, and then let the
+// goroutine exit. The error wraps errors.ErrUnsupported if the kernel refuses the filter.
+func (d *Delayer) Attach() (detach func(), err error) {
+	listener, err := filterThread()
+	if err != nil {
+		return nil, err
 	}
-	return new(Fsync)
+	ctx, cancel := context.WithCancel(context.Background())
+	var server sync.WaitGroup
+	server.Go(func() { d.serve(ctx, listener) })
+	return func() {
+		cancel()
+		server.Wait()
+		_ = unix.Close(listener)
+	}, nil
 }
 
 // filterThread makes the fsyncs of this goroutine and of the processes that it starts wait for a
@@ -69,31 +68,13 @@ func filterThread() (listener int, err error) {
 	fd, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, flags,
 		uintptr(unsafe.Pointer(&program)))
 	if errno != 0 {
-		return 0, fmt.Errorf("seccomp: %w", errno)
+		return 0, fmt.Errorf("a slow disk needs Linux 5.19 with seccomp (%v): %w", errno, errors.ErrUnsupported)
 	}
 	return int(fd), nil
 }
 
-// spawn is Spawn for a process whose fsyncs f delays.
-func (f *Fsync) spawn(cmd *exec.Cmd) (<-chan struct{}, error) {
-	return spawn(cmd, func() (func(), error) {
-		listener, err := filterThread()
-		if err != nil {
-			return nil, err
-		}
-		ctx, cancel := context.WithCancel(context.Background())
-		var server sync.WaitGroup
-		server.Go(func() { f.serve(ctx, listener) })
-		return func() {
-			cancel()
-			server.Wait()
-			_ = unix.Close(listener)
-		}, nil
-	})
-}
-
 // serve lets each call continue after the delay, until ctx is done.
-func (f *Fsync) serve(ctx context.Context, listener int) {
+func (d *Delayer) serve(ctx context.Context, listener int) {
 	var calls sync.WaitGroup
 	defer calls.Wait()
 	for ctx.Err() == nil {
@@ -105,12 +86,15 @@ func (f *Fsync) serve(ctx context.Context, listener int) {
 		if ioctl(listener, unix.SECCOMP_IOCTL_NOTIF_RECV, unsafe.Pointer(&call)) != nil {
 			continue // a signal has interrupted the call, and the process repeats it
 		}
-		delay := time.Duration(f.delay.Load())
+		delay := time.Duration(d.delay.Load())
 		if delay > 0 {
-			f.delayed.Add(1)
+			d.delayed.Add(1)
 		}
 		calls.Go(func() {
-			Pause(ctx, delay)
+			select {
+			case <-time.After(delay):
+			case <-ctx.Done():
+			}
 			proceed := response{id: call.id, flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
 			_ = ioctl(listener, unix.SECCOMP_IOCTL_NOTIF_SEND,
 				unsafe.Pointer(&proceed)) // fails if the process was killed
