@@ -23,7 +23,8 @@ import (
 // javaCrowd is more calls than get a connection each, so some of them use a stream.
 const javaCrowd = 48
 
-// A javaTap passes TCP connections to a node, and reads along.
+// A javaTap passes TCP connections to a node. Unlike real.Proxy, it reads along, and an outage
+// spares new connections.
 type javaTap struct {
 	// A connection drops all bytes once outages has grown.
 	outages  atomic.Int32

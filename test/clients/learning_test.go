@@ -1,8 +1,6 @@
 package clients
 
 import (
-	"io"
-	"net"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -45,29 +43,6 @@ func learnsVoters(x *trial) {
 	holder.tell("release").want("released")
 }
 
-// balancer passes TCP connections to the node, and returns its own URL.
-func (x *trial) balancer(n *real.Node) string {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	x.must(err)
-	x.Cleanup(func() { _ = listener.Close() })
-	pass := func(to, from net.Conn) {
-		_, _ = io.Copy(to, from) // until either side closes
-		_ = to.Close()
-	}
-	go func() {
-		for near, err := listener.Accept(); err == nil; near, err = listener.Accept() {
-			far, err := net.Dial("tcp", strings.TrimPrefix(n.URL, "https://"))
-			if err != nil {
-				_ = near.Close()
-				continue
-			}
-			go pass(far, near)
-			go pass(near, far)
-		}
-	}()
-	return "https://" + listener.Addr().String()
-}
-
 // wantLoss kills the only node that the holders may use, after they had time to learn the others.
 func (x *trial) wantLoss(given *real.Node, holders ...*driver) {
 	x.start(job{Wait: new(2.0)}).want("refused occupied")
@@ -79,7 +54,7 @@ func (x *trial) wantLoss(given *real.Node, holders ...*driver) {
 
 func keepsToProxy(x *trial) {
 	given := x.Followers()[0]
-	proxy := x.balancer(given)
+	proxy := "https://" + real.StartProxy(x.T, hostOf(given)).Addr()
 	x.wantLoss(given, x.holdAt(name, 6, proxy), x.holdAt("beside", 6, given.URL, proxy))
 }
 

@@ -1,11 +1,7 @@
 package clients
 
 import (
-	"context"
-	"net"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -107,67 +103,24 @@ func countsOutageFromStart(x *trial) {
 	}
 }
 
-// link passes TCP connections to a node.
-type link struct {
-	url string
-	// isDown resets new connections. isSilent drops all bytes, as a firewall does.
-	isDown, isSilent atomic.Bool
-}
-
-func (x *trial) newLink(to string) *link {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	x.must(err)
-	l := &link{url: "http://" + listener.Addr().String()}
-	var running sync.WaitGroup
-	x.Cleanup(func() {
-		_ = listener.Close()
-		running.Wait()
-	})
-	pass := func(to, from net.Conn) {
-		defer to.Close()
-		defer context.AfterFunc(x.Context(), func() { _ = from.Close() })()
-		buffer := make([]byte, 32<<10)
-		for n, err := from.Read(buffer); err == nil; n, err = from.Read(buffer) {
-			if !l.isSilent.Load() {
-				_, _ = to.Write(buffer[:n]) // the other direction notices a failure
-			}
-		}
-		if l.isSilent.Load() {
-			<-x.Context().Done()
-		}
-	}
-	running.Go(func() {
-		for near, err := listener.Accept(); err == nil; near, err = listener.Accept() {
-			if l.isDown.Load() {
-				_ = near.Close()
-			} else if far, err := net.Dial("tcp", strings.TrimPrefix(to, "http://")); err != nil {
-				_ = near.Close()
-			} else {
-				running.Go(func() { pass(far, near) })
-				running.Go(func() { pass(near, far) })
-			}
-		}
-	})
-	return l
-}
-
 // leavesSilentNode frees the lock just as the waiters' node falls silent. They learn of their grants
 // only from another node.
 func leavesSilentNode(x *trial) {
 	leader, read := x.Leader(), step{Do: "lock", Options: options{"shared": true}}
 	holder := x.occupy(name)
 	var waiters []*driver
-	var used, spare []*link
+	var used, spare []*real.Proxy
 	for _, node := range []string{leader.URL, badnode.Proxy(withoutStream)(x.T, leader.URL)} {
-		first, second := x.newLink(node), x.newLink(node)
-		second.isDown.Store(true)
-		x.env = append(x.env, "LOCKD_ADDR="+first.url+","+second.url)
+		target := strings.TrimPrefix(node, "http://")
+		first, second := real.StartProxy(x.T, target), real.StartProxy(x.T, target)
+		second.Refuse(true)
+		x.env = append(x.env, "LOCKD_ADDR=http://"+first.Addr()+",http://"+second.Addr())
 		waiters, used, spare = append(waiters, x.console().do(read)), append(used, first), append(spare, second)
 	}
 	x.await(1, 2)
 	for i := range used {
-		spare[i].isDown.Store(false)
-		used[i].isSilent.Store(true)
+		spare[i].Refuse(false)
+		used[i].Drop()
 	}
 	began := time.Now()
 	x.must(holder.Release(x.Context()))

@@ -2,7 +2,6 @@ package clients
 
 import (
 	"fmt"
-	"io"
 	"net"
 	"net/url"
 	"os"
@@ -24,25 +23,6 @@ func (x *trial) withHosts(command []string, addresses ...string) []string {
 	return slices.Concat([]string{"unshare", "--map-root-user", "--mount", "sh", "-c", script, file}, command)
 }
 
-// forward passes connections on to a node. Like a node that hangs, it accepts them in any case.
-func (x *trial) forward(address string, to *real.Node) {
-	listener, err := net.Listen("tcp", address)
-	x.must(err)
-	x.Cleanup(func() { _ = listener.Close() })
-	pass := func(to, from net.Conn) {
-		_, _ = io.Copy(to, from)
-		_ = to.Close()
-	}
-	go func() {
-		for near, err := listener.Accept(); err == nil; near, err = listener.Accept() {
-			if far, err := net.Dial("tcp", hostOf(to)); err == nil {
-				go pass(near, far)
-				go pass(far, near)
-			}
-		}
-	}()
-}
-
 func hostOf(n *real.Node) string {
 	u, _ := url.Parse(n.URL)
 	return u.Host
@@ -52,7 +32,9 @@ func usesOneNameForAll(x *trial) {
 	const ttl = 10
 	port, addresses := real.Ports(x.T, 1), []string{"127.0.0.2", "127.0.0.3", "127.0.0.4"}
 	for i, n := range x.Nodes {
-		x.forward(fmt.Sprint(addresses[i], ":", port), n)
+		listener, err := net.Listen("tcp", fmt.Sprint(addresses[i], ":", port))
+		x.must(err)
+		real.NewProxy(x.T, listener, hostOf(n))
 	}
 	x.command, x.env = x.withHosts(x.command, addresses...), append(x.env, fmt.Sprint("LOCKD_ADDR=http://locks:", port))
 	d := x.console()

@@ -2,7 +2,6 @@ package jobs
 
 import (
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"slices"
@@ -33,10 +32,9 @@ func (s *scene) startLine(name, manner, line string) *job {
 	j := &job{scene: s, name: name, cmd: exec.Command("setsid", "sh", "-c", line)}
 	var urls []string
 	for _, n := range s.cluster.Nodes {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
-		s.check(err)
-		j.links = append(j.links, real.NewProxy(s.t, listener, strings.TrimPrefix(n.URL, "http://")))
-		urls = append(urls, "http://"+listener.Addr().String())
+		link := real.StartProxy(s.t, strings.TrimPrefix(n.URL, "http://"))
+		j.links = append(j.links, link)
+		urls = append(urls, "http://"+link.Addr())
 	}
 	killAfter := "20s"
 	if manner == stubborn {

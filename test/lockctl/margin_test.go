@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -30,7 +29,7 @@ const (
 // lossCause makes one lockctl lose its lease while the cluster goes on.
 type lossCause struct {
 	name  string
-	force func(lockctl *exec.Cmd, p *proxy)
+	force func(lockctl *exec.Cmd, p *real.Proxy)
 	// ignoresTerm is a property of the command that lockctl runs.
 	ignoresTerm bool
 	// silent says that lockctl cannot tell when the command ended.
@@ -41,10 +40,10 @@ type lossCause struct {
 const killed = "killed"
 
 var lossCauses = []lossCause{
-	{name: "cut off", force: func(_ *exec.Cmd, p *proxy) { p.cut() }},
-	{name: "cut off, TERM ignored", force: func(_ *exec.Cmd, p *proxy) { p.cut() }, ignoresTerm: true},
-	{name: "stopped", force: func(lockctl *exec.Cmd, _ *proxy) { _ = lockctl.Process.Signal(syscall.SIGSTOP) }},
-	{name: killed, force: func(lockctl *exec.Cmd, _ *proxy) { _ = lockctl.Process.Kill() }, silent: true},
+	{name: "cut off", force: func(_ *exec.Cmd, p *real.Proxy) { p.Drop() }},
+	{name: "cut off, TERM ignored", force: func(_ *exec.Cmd, p *real.Proxy) { p.Drop() }, ignoresTerm: true},
+	{name: "stopped", force: func(lockctl *exec.Cmd, _ *real.Proxy) { _ = lockctl.Process.Signal(syscall.SIGSTOP) }},
+	{name: killed, force: func(lockctl *exec.Cmd, _ *real.Proxy) { _ = lockctl.Process.Kill() }, silent: true},
 }
 
 // loss says when the last process that the lock protected ended, and when the next
@@ -64,10 +63,13 @@ func TestWhatALostLockProtectedHasEndedBeforeTheNextGrant(t *testing.T) {
 	var all sync.WaitGroup
 	for i := range results {
 		slots <- struct{}{}
+		p := real.StartProxy(t, strings.TrimPrefix(c.Nodes[0].URL, "http://"))
 		all.Go(func() {
 			defer func() { <-slots }()
+			defer p.Close()
+			cause := lossCauses[i%len(lossCauses)]
 			var err error
-			if results[i], err = forceLoss(t.TempDir(), c, lossCauses[i%len(lossCauses)], fmt.Sprint("margin/", i)); err != nil {
+			if results[i], err = forceLoss(t.TempDir(), c, p, cause, fmt.Sprint("margin/", i)); err != nil {
 				t.Error(err)
 			}
 		})
@@ -101,15 +103,11 @@ func checkMargins(t *testing.T, results []loss) {
 	}
 }
 
-// forceLoss makes one lockctl lose its lock while another one waits for it.
-func forceLoss(dir string, c *real.Cluster, cause lossCause, name string) (loss, error) {
-	p, err := newProxy(strings.TrimPrefix(c.Nodes[0].URL, "http://"))
-	if err != nil {
-		return loss{}, err
-	}
-	defer p.close()
+// forceLoss makes one lockctl lose its lock while another one waits for it. The first reaches
+// the cluster through p.
+func forceLoss(dir string, c *real.Cluster, p *real.Proxy, cause lossCause, name string) (loss, error) {
 	status := filepath.Join(dir, "status")
-	first, output, err := startHolder(dir, p.url(), name, status, cause.ignoresTerm)
+	first, output, err := startHolder(dir, "http://"+p.Addr(), name, status, cause.ignoresTerm)
 	if err != nil {
 		return loss{}, err
 	}
@@ -218,81 +216,4 @@ func reportedMargin(file string) (float64, error) {
 		return 0, fmt.Errorf("no loss with a margin in %s", text)
 	}
 	return *status.MarginMS, nil
-}
-
-// proxy forwards connections to a node until it is cut. Then it drops all data, and
-// keeps the connections open.
-type proxy struct {
-	target   string
-	listener net.Listener
-	all      sync.WaitGroup
-	isCut    chan struct{}
-
-	mu     sync.Mutex
-	closed bool
-	open   []net.Conn
-}
-
-func newProxy(target string) (*proxy, error) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return nil, err
-	}
-	p := &proxy{target: target, listener: listener, isCut: make(chan struct{})}
-	p.all.Go(p.accept)
-	return p, nil
-}
-
-func (p *proxy) url() string { return "http://" + p.listener.Addr().String() }
-
-func (p *proxy) accept() {
-	for {
-		from, err := p.listener.Accept()
-		if err != nil {
-			return
-		}
-		to, err := net.Dial("tcp", p.target)
-		if err != nil {
-			_ = from.Close()
-			continue
-		}
-		p.mu.Lock()
-		p.open = append(p.open, from, to)
-		if p.closed {
-			_, _ = from.Close(), to.Close()
-		}
-		p.mu.Unlock()
-		p.all.Go(func() { p.forward(from, to) })
-		p.all.Go(func() { p.forward(to, from) })
-	}
-}
-
-func (p *proxy) forward(from, to net.Conn) {
-	buffer := make([]byte, 32<<10)
-	for {
-		n, err := from.Read(buffer)
-		select {
-		case <-p.isCut:
-			_, _ = io.Copy(io.Discard, from) // until it is closed
-			return
-		default:
-		}
-		if _, werr := to.Write(buffer[:n]); err != nil || werr != nil {
-			_, _ = from.Close(), to.Close()
-			return
-		}
-	}
-}
-
-func (p *proxy) cut() { close(p.isCut) }
-
-func (p *proxy) close() {
-	_ = p.listener.Close()
-	p.mu.Lock()
-	p.closed = true
-	for _, conn := range p.open {
-		_ = conn.Close()
-	}
-	p.mu.Unlock()
-	p.all.Wait()
 }

@@ -11,14 +11,16 @@ import (
 	"time"
 )
 
-// A Proxy forwards connections to a port of one node. It can delay, stall and reset them.
-// It keeps the order of the bytes.
+// A Proxy forwards TCP connections to one address, and injects faults into them. It keeps the order
+// of the bytes and does not read them. Its methods are safe for concurrent use.
+//
+// Without a fault, it closes a connection when the other side closes, or cannot be reached.
 type Proxy struct {
 	listener net.Listener
 	target   string
 	// delay and jitter apply to every chunk, in both directions.
-	delay, jitter atomic.Int64
-	stalled       atomic.Bool
+	delay, jitter               atomic.Int64
+	stalled, dropping, refusing atomic.Bool
 	// open contains both ends of every connection, as keys of the type *net.TCPConn.
 	open sync.Map
 
@@ -34,17 +36,33 @@ func (n *Node) AddProxy(listener net.Listener) *Proxy {
 	return NewProxy(n.tb, listener, n.PeerListen)
 }
 
+// StartProxy is NewProxy on a free port of 127.0.0.1.
+func StartProxy(tb testing.TB, target string) *Proxy {
+	tb.Helper()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return NewProxy(tb, listener, target)
+}
+
 // NewProxy forwards the connections of listener to the address target, until the test ends.
 func NewProxy(tb testing.TB, listener net.Listener, target string) *Proxy {
 	p := &Proxy{listener: listener, target: target}
 	p.ctx, p.stop = context.WithCancel(context.Background())
 	p.all.Go(p.accept)
-	tb.Cleanup(func() {
-		p.stop()
-		_ = listener.Close()
-		p.all.Wait()
-	})
+	tb.Cleanup(p.Close)
 	return p
+}
+
+// Addr returns the host and port on which the proxy listens.
+func (p *Proxy) Addr() string { return p.listener.Addr().String() }
+
+// Close stops the proxy before the test ends, and closes its connections.
+func (p *Proxy) Close() {
+	p.stop()
+	_ = p.listener.Close() // it may be closed already
+	p.all.Wait()
 }
 
 // Delay holds back all bytes for delay, plus or minus jitter, in each direction. A new connection
@@ -57,15 +75,29 @@ func (p *Proxy) Delay(delay, jitter time.Duration) {
 // Stall holds back everything after the next byte of each connection, until Stall(false).
 func (p *Proxy) Stall(stalled bool) { p.stalled.Store(stalled) }
 
+// Drop discards all bytes from now on, as a cut cable or a firewall does. Connections stay open,
+// even if the other side closes. The proxy still accepts new ones, and they are silent, too.
+func (p *Proxy) Drop() { p.dropping.Store(true) }
+
+// Refuse closes each new connection as soon as it is accepted, until Refuse(false).
+func (p *Proxy) Refuse(refusing bool) { p.refusing.Store(refusing) }
+
+// Disconnect closes all connections in the ordinary way. The proxy still accepts new ones.
+func (p *Proxy) Disconnect() {
+	for end := range p.open.Range {
+		_ = end.(*net.TCPConn).Close() // it may be closed already
+	}
+}
+
 // Reset resets all connections and returns their number. The proxy still accepts new ones.
 func (p *Proxy) Reset() int {
 	ends := 0
 	for end := range p.open.Range {
-		conn := end.(*net.TCPConn)
-		_ = conn.SetLinger(0) // it may be closed already
-		_ = conn.Close()
+		_ = end.(*net.TCPConn).SetLinger(0) // it may be closed already
 		ends++
 	}
+	// Closing one end makes the proxy close the other, so both must be set to reset by now.
+	p.Disconnect()
 	return (ends + 1) / 2
 }
 
@@ -81,8 +113,11 @@ func (p *Proxy) accept() {
 
 func (p *Proxy) serve(near net.Conn) {
 	defer near.Close()
+	if p.refusing.Load() {
+		return
+	}
 	Pause(p.ctx, 2*time.Duration(p.delay.Load()))
-	far, err := (&net.Dialer{Timeout: time.Second}).DialContext(p.ctx, "tcp", p.target)
+	far, err := new(net.Dialer).DialContext(p.ctx, "tcp", p.target)
 	if err != nil {
 		return
 	}
@@ -98,6 +133,9 @@ func (p *Proxy) serve(near net.Conn) {
 			p.open.Store(way[0], nil)
 			defer p.open.Delete(way[0])
 			p.carry(way[0], way[1])
+			if p.dropping.Load() {
+				<-p.ctx.Done()
+			}
 			_ = way[0].Close()
 			_ = way[1].Close()
 		})
@@ -150,6 +188,9 @@ func (p *Proxy) carry(from, to net.Conn) {
 // waits in the middle of a frame.
 func (p *Proxy) deliver(x piece, to io.Writer) error {
 	Pause(p.ctx, time.Until(x.due))
+	if p.dropping.Load() {
+		return nil
+	}
 	if p.stalled.Load() {
 		if _, err := to.Write(x.bytes[:1]); err != nil {
 			return err

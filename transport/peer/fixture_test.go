@@ -16,6 +16,7 @@ import (
 
 	"lockd/internal/clusterkey"
 	"lockd/internal/memberid"
+	"lockd/test/real"
 	"lockd/transport/peer/addressbook"
 )
 
@@ -170,78 +171,14 @@ func ask(t testing.TB, p *Peer, addr, payload string) string {
 	return e.payloads[len(e.payloads)-1]
 }
 
-// A proxy forwards TCP connections to a target. After freeze it keeps them open but
-// forwards nothing, like a cut cable.
-type proxy struct {
-	listener net.Listener
-	frozen   chan struct{}
-	mu       sync.Mutex
-	conns    []net.Conn
-	copying  sync.WaitGroup
-}
-
-func newProxy(t testing.TB, target string) *proxy {
+// newProxy returns a proxy whose address stands for the same node as target.
+func newProxy(t testing.TB, target string) *real.Proxy {
 	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	x := &proxy{listener: listener, frozen: make(chan struct{})}
+	x := real.StartProxy(t, target)
 	if id, ok := nodes.Load(target); ok {
-		register(t, x.addr(), id.(string))
+		register(t, x.Addr(), id.(string))
 	}
-	x.copying.Go(func() {
-		for {
-			in, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			out, err := net.Dial("tcp", target)
-			if err != nil {
-				_ = in.Close()
-				continue
-			}
-			x.mu.Lock()
-			x.conns = append(x.conns, in, out)
-			x.mu.Unlock()
-			x.copying.Go(func() { x.copy(out, in) })
-			x.copying.Go(func() { x.copy(in, out) })
-		}
-	})
-	t.Cleanup(func() {
-		_ = listener.Close()
-		x.cut()
-		x.copying.Wait()
-	})
 	return x
-}
-
-func (x *proxy) addr() string { return x.listener.Addr().String() }
-func (x *proxy) freeze()      { close(x.frozen) }
-
-// cut closes all connections.
-func (x *proxy) cut() {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	for _, c := range x.conns {
-		_ = c.Close()
-	}
-}
-
-func (x *proxy) copy(to, from net.Conn) {
-	b := make([]byte, 4096)
-	for {
-		n, err := from.Read(b)
-		select {
-		case <-x.frozen:
-			return
-		default:
-		}
-		if _, werr := to.Write(b[:n]); err != nil || werr != nil {
-			_ = to.Close()
-			return
-		}
-	}
 }
 
 // A fakePeer is a connection on which the test acts as the other node.

@@ -106,9 +106,9 @@ func TestContextEndsWithTheConnection(t *testing.T) {
 	x := newProxy(t, server.Addr())
 	client := listen(t, nil)
 	answer, ended := collect()
-	send(t, client, x.addr(), "", answer)
+	send(t, client, x.Addr(), "", answer)
 	ctx := receive(t, contexts, "the request")
-	x.cut()
+	x.Disconnect()
 	receive(t, ctx.Done(), "the end of the context")
 	if e := receive(t, ended, "the loss"); !errors.Is(e.err, ErrConnectionLost) {
 		t.Fatalf("got %v, want ErrConnectionLost", e.err)
@@ -124,7 +124,7 @@ func TestSilentPeerEndsAllRequestsOnBothSides(t *testing.T) {
 	client := listen(t, shortTimeouts)
 	errs := make(chan error, 2*outstanding)
 	for range outstanding {
-		send(t, client, x.addr(), "", func(_ []byte, last bool, err error) {
+		send(t, client, x.Addr(), "", func(_ []byte, last bool, err error) {
 			if !last {
 				t.Error("an error that is not the last")
 			}
@@ -135,7 +135,7 @@ func TestSilentPeerEndsAllRequestsOnBothSides(t *testing.T) {
 	for range outstanding {
 		served = append(served, receive(t, contexts, "a request"))
 	}
-	x.freeze()
+	x.Drop()
 	frozen := time.Now()
 	for range outstanding {
 		if err := receive(t, errs, "the loss"); !errors.Is(err, ErrConnectionLost) {
@@ -256,21 +256,21 @@ func TestLostConnectionIsDialledAgainOnDemand(t *testing.T) {
 	server := serve(t, echo, nil)
 	x := newProxy(t, server.Addr())
 	client := listen(t, nil)
-	ask(t, client, x.addr(), "first")
+	ask(t, client, x.Addr(), "first")
 	l := client.links[server.config.ID]
 	conn, err := l.connect()
 	if err != nil {
 		t.Fatal(err)
 	}
-	x.cut()
+	x.Disconnect()
 	receive(t, conn.ctx.Done(), "the loss")
-	if _, err := client.Send(at(client, x.addr()), 1, nil, func([]byte, bool, error) {}); !errors.Is(err, ErrRedial) {
+	if _, err := client.Send(at(client, x.Addr()), 1, nil, func([]byte, bool, error) {}); !errors.Is(err, ErrRedial) {
 		t.Fatalf("right after the first dial: %v, want ErrRedial", err)
 	}
 	l.mu.Lock()
 	l.dialled = l.dialled.Add(-redialAfter)
 	l.mu.Unlock()
-	if got := ask(t, client, x.addr(), "again"); got != "again" {
+	if got := ask(t, client, x.Addr(), "again"); got != "again" {
 		t.Fatalf("got %q", got)
 	}
 }

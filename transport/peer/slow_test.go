@@ -15,6 +15,7 @@ import (
 
 	"lockd/internal/clusterkey"
 	"lockd/internal/limiter"
+	"lockd/test/real"
 	"lockd/transport/peer/addressbook"
 
 	"github.com/hashicorp/raft"
@@ -23,57 +24,13 @@ import (
 // elapse waits for a time that the test is about, such as that of a slow link.
 func elapse(d time.Duration) { <-time.After(d) }
 
-// A distantConn delays each turn from writing to reading by a round trip.
-type distantConn struct {
-	net.Conn
-	roundTrip time.Duration
-	mu        sync.Mutex
-	due       time.Time
-}
-
-func (c *distantConn) Write(b []byte) (int, error) {
-	c.mu.Lock()
-	c.due = time.Now().Add(c.roundTrip)
-	c.mu.Unlock()
-	return c.Conn.Write(b)
-}
-
-func (c *distantConn) Read(b []byte) (int, error) {
-	n, err := c.Conn.Read(b)
-	c.mu.Lock()
-	due := c.due
-	c.mu.Unlock()
-	elapse(time.Until(due))
-	return n, err
-}
-
 func TestAMemberIsGreetedOverALongLinkWithTheDefaults(t *testing.T) {
 	const roundTrip = 300 * time.Millisecond
 	to := listen(t, nil)
 	from := listen(t, func(c *Config) { c.ClusterID, c.DialTimeout = "", 0 })
-	port, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var copying sync.WaitGroup
-	defer copying.Wait()
-	defer port.Close()
-	copying.Go(func() {
-		in, err := port.Accept()
-		if err != nil {
-			return
-		}
-		defer in.Close()
-		elapse(roundTrip) // TCP's handshake
-		raw, err := net.Dial("tcp", to.Addr())
-		if err != nil {
-			return
-		}
-		out := &distantConn{Conn: raw, roundTrip: roundTrip}
-		copying.Go(func() { _, _ = io.Copy(out, in); _ = out.Close() })
-		_, _ = io.Copy(in, out)
-	})
-	if _, err := from.Greet(t.Context(), port.Addr().String()); err != nil {
+	x := real.StartProxy(t, to.Addr())
+	x.Delay(roundTrip/2, 0)
+	if _, err := from.Greet(t.Context(), x.Addr()); err != nil {
 		t.Error(err)
 	}
 }
