@@ -172,9 +172,9 @@ func (r *trial) check(ops []history.Op) {
 	began := time.Now()
 	wrong := append(history.Replay(ops), history.Leases(ops)...)
 	replayed := time.Since(began)
-	more, undecided := history.Linearize(ops, linearizeFor)
-	r.Logf("replayed in %v; Porcupine took %v, undecided: %v", replayed.Round(time.Millisecond),
-		(time.Since(began) - replayed).Round(time.Millisecond), undecided)
+	more, steps := history.Linearize(ops, linearizeSteps)
+	r.Logf("replayed in %v; Porcupine took %v, and at most %d of %d steps", replayed.Round(time.Millisecond),
+		(time.Since(began) - replayed).Round(time.Millisecond), steps, linearizeSteps)
 	wrong = append(wrong, more...)
 	for i, v := range wrong {
 		if i == 10 {

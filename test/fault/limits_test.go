@@ -63,7 +63,8 @@ const (
 	graceTime      = time.Second
 	drainTime      = 10 * time.Second
 	endingTries    = 3
-	linearizeFor   = 30 * time.Second
+	// linearizeSteps is Porcupine's budget for one partition. A trial fails if that is not enough.
+	linearizeSteps = 30_000_000
 	// lagTime is how long a test waits for the nodes to make progress.
 	lagTime = 20 * time.Second
 	// After droppedAfter entries, the nodes have truncated the log beyond what a follower has:

@@ -8,7 +8,7 @@
 //     few names, requests with latest that are superseded wrongly or not at all, and indices that contradict
 //     real time.
 //   - [Linearize] ignores indices. It uses Porcupine to find an order of the operations that agrees with
-//     real time and with a sequential lock table.
+//     real time and with a sequential lock table. If its budget does not suffice, it reports [Undecided].
 //   - [Leases] checks that no session ended before its TTL.
 //
 // A command without an answer may have been applied at any time after it was sent. Every acquire must have a run

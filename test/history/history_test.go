@@ -216,12 +216,9 @@ func TestGoodHistoriesAreAccepted(t *testing.T) {
 	maps.Copy(good, goodPools())
 	for name, s := range good {
 		wrong := append(Replay(s.ops), Leases(s.ops)...)
-		more, undecided := Linearize(s.ops, time.Minute)
+		more, _ := Linearize(s.ops, testBudget)
 		for _, v := range append(wrong, more...) {
 			t.Errorf("%s: %s", name, v)
-		}
-		if len(undecided) > 0 {
-			t.Errorf("%s: undecided", name)
 		}
 	}
 }
@@ -233,14 +230,15 @@ func TestBadHistoriesAreRejected(t *testing.T) {
 		if wrong := Replay(c.s.ops); !broken(wrong, c.rule) {
 			t.Errorf("%s: Replay finds %v, want %q", c.name, wrong, c.rule)
 		}
-		if wrong, undecided := Linearize(c.s.ops, time.Minute); !c.indexOnly && (!broken(wrong, NoOrder) || len(undecided) > 0) {
+		wrong, _ := Linearize(c.s.ops, testBudget)
+		if broken(wrong, Undecided) || !c.indexOnly && !broken(wrong, NoOrder) {
 			t.Errorf("%s: Linearize finds %v", c.name, wrong)
 		}
 	}
 }
 
 func TestARepeatedRefusalOfAKeyThatWasNeverHeldIsRejected(t *testing.T) {
-	if wrong, _ := Linearize(new(script).acquire(a, "x", 0, by(), repeated).ops, time.Minute); !broken(wrong, NoOrder) {
+	if wrong, _ := Linearize(new(script).acquire(a, "x", 0, by(), repeated).ops, testBudget); !broken(wrong, NoOrder) {
 		t.Errorf("Linearize finds %v", wrong)
 	}
 }
@@ -356,14 +354,14 @@ func TestAcquiresAgainByOneRunAreToldSeparateAcquires(t *testing.T) {
 			acquire(a, "x", 3, again),
 	} {
 		ops := SeparateAcquires(s.ops)
-		wrong, undecided := Linearize(ops, time.Minute)
-		if wrong = append(wrong, Replay(ops)...); len(wrong) > 0 || len(undecided) > 0 {
-			t.Errorf("%s: %v %v", name, wrong, undecided)
+		wrong, _ := Linearize(ops, testBudget)
+		if wrong = append(wrong, Replay(ops)...); len(wrong) > 0 {
+			t.Errorf("%s: %v", name, wrong)
 		}
 	}
 	half := new(script).read("r:top/b", Holder{Run: "x", Token: 2}).read("r:top/a").
 		acquire("r:top/a", "x", 9, again, andKeptB)
-	if wrong, _ := Linearize(SeparateAcquires(half.ops), time.Minute); len(wrong) == 0 {
+	if wrong, _ := Linearize(SeparateAcquires(half.ops), testBudget); !broken(wrong, NoOrder) {
 		t.Error("two names are granted one after the other without a break, and nothing is wrong")
 	}
 	later := new(script).acquire(a, "x", 3, again).read(a, Holder{Run: "x", Token: 4})
@@ -401,7 +399,7 @@ func TestLinearizeShowsWhereTheHistoryWentWrong(t *testing.T) {
 	for run := uint64(3); run < 40; run++ {
 		s.acquire(a, string(rune('A'+run)), run).release(a, string(rune('A'+run)), run)
 	}
-	wrong, _ := Linearize(s.ops, time.Minute)
+	wrong, _ := Linearize(s.ops, testBudget)
 	if len(wrong) != 1 || wrong[0].Ops[len(wrong[0].Ops)-1].Run != "y" {
 		t.Fatal(wrong)
 	}

@@ -2,16 +2,20 @@ package history
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/anishathalye/porcupine"
 )
 
-// Linearize checks for each partition whether the operations have an order that agrees with real time and explains all
-// answers. It returns the partitions that Porcupine could not decide within timeout.
-func Linearize(ops []Op, timeout time.Duration) (wrong []Violation, undecided []string) {
+// Linearize checks for each partition whether the operations have an order that agrees with real time
+// and explains all answers. It reports [NoOrder] for a partition that has none, and [Undecided] for
+// one that needs more than budget steps of the model. A test must fail on both.
+//
+// The budget counts steps and not time, so a busy machine comes to the same result as an idle one.
+// used is the most steps that one partition has needed.
+func Linearize(ops []Op, budget int) (wrong []Violation, used int) {
 	parts := make(map[string][]Op)
 	for _, op := range ops {
 		if p := op.partition(); p != "" {
@@ -20,19 +24,23 @@ func Linearize(ops []Op, timeout time.Duration) (wrong []Violation, undecided []
 	}
 	sessions := leases(ops)
 	for _, p := range slices.Sorted(maps.Keys(parts)) {
-		switch explain(parts[p], sessions, timeout) {
+		s := &search{sessions: sessions, budget: budget}
+		switch s.explain(parts[p]) {
 		case porcupine.Illegal:
 			wrong = append(wrong, Violation{NoOrder, p, shortest(parts[p], sessions)})
 		case porcupine.Unknown:
-			undecided = append(undecided, p)
+			text := fmt.Sprintf("%s: %d steps neither found an order of its %d operations nor ruled one out",
+				p, budget, len(parts[p]))
+			wrong = append(wrong, Violation{Undecided, text, nil})
 		}
+		used = max(used, s.used)
 	}
-	return wrong, undecided
+	return wrong, used
 }
 
 // explain looks for an order. It first assumes that unanswered acquires whose hold no answer shows were not applied,
 // which leaves fewer orders to try.
-func explain(ops []Op, sessions map[string]*lease, timeout time.Duration) porcupine.CheckResult {
+func (s *search) explain(ops []Op) porcupine.CheckResult {
 	seen := make(map[string]bool)
 	for _, op := range ops {
 		for _, h := range op.Holders {
@@ -45,9 +53,9 @@ func explain(ops []Op, sessions map[string]*lease, timeout time.Duration) porcup
 	likely := slices.DeleteFunc(slices.Clone(ops), func(op Op) bool {
 		return op.Kind == Acquire && op.Outcome == Unknown && !seen[op.Run]
 	})
-	result := porcupine.CheckOperationsTimeout(model(), steps(likely, sessions), timeout)
+	result := s.check(likely)
 	if result == porcupine.Illegal && len(likely) < len(ops) {
-		return porcupine.CheckOperationsTimeout(model(), steps(ops, sessions), timeout)
+		return s.check(ops)
 	}
 	return result
 }
@@ -55,15 +63,16 @@ func explain(ops []Op, sessions map[string]*lease, timeout time.Duration) porcup
 // shortest returns the last operations of the shortest prefix of the history that has no order.
 func shortest(ops []Op, sessions map[string]*lease) []Op {
 	const (
-		shown     = 12
-		checkTime = 2 * time.Second
+		shown  = 12
+		budget = 2_000_000 // for each prefix
 	)
 	byEnd := slices.SortedFunc(slices.Values(ops), func(a, b Op) int { return cmp.Compare(a.End, b.End) })
 	// Expiries come from the whole history, because they only allow more orders.
 	low, high := 0, len(byEnd)
 	for low < high {
 		half := (low + high) / 2
-		if explain(prefix(byEnd, half), sessions, checkTime) == porcupine.Illegal {
+		s := &search{sessions: sessions, budget: budget}
+		if s.explain(prefix(byEnd, half)) == porcupine.Illegal {
 			high = half
 		} else {
 			low = half + 1

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-
-	"github.com/anishathalye/porcupine"
 )
 
 // A table is the state of the model. It is immutable.
@@ -32,24 +30,17 @@ type held struct {
 	hasDelay, hasWindow, inDelay bool
 }
 
-func model() porcupine.Model {
-	return porcupine.Model{
-		Init: func() any { return &table{} },
-		Step: func(state, input, _ any) (bool, any) {
-			t := state.(*table)
-			switch x := input.(type) {
-			case finish:
-				return true, &table{holds: t.holds, highestToken: t.highestToken, endedSessions: t.endedSessions, finished: true}
-			case sessionEnd:
-				return t.endSession(x)
-			case delayEnd:
-				return t.endDelay(x)
-			}
-			return t.step(input.(*Op))
-		},
-		Equal: func(a, b any) bool { return a.(*table).equal(b.(*table)) },
-		Hash:  func(state any) uint64 { return state.(*table).hash() },
+// apply returns whether input, which is one of [steps], is possible, and the table after it.
+func (t *table) apply(input any) (bool, *table) {
+	switch x := input.(type) {
+	case finish:
+		return true, &table{holds: t.holds, highestToken: t.highestToken, endedSessions: t.endedSessions, finished: true}
+	case sessionEnd:
+		return t.endSession(x)
+	case delayEnd:
+		return t.endDelay(x)
 	}
+	return t.step(input.(*Op))
 }
 
 func (t *table) equal(o *table) bool {

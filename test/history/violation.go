@@ -26,6 +26,8 @@ const (
 	PoolSize  Rule = "a pool has granted the wrong names"
 	Twice     Rule = "a hold ended twice"
 	BadRecord Rule = "the history is not usable"
+	// Undecided is not a rule of lockd: the history may be right, but it was not checked.
+	Undecided Rule = "undecided, which is not a violation"
 )
 
 // A Violation is a violated rule, with the operations that show it.
