@@ -4,6 +4,8 @@
 # fails at the first step that does not behave as described.
 
 set -euo pipefail
+unset CDPATH        # with it, cd prints where it has gone
+unset "${!LOCKD_@}" # they describe another cluster, or an enclosing run
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 root=$(dirname "$here")
@@ -59,9 +61,9 @@ holder_is() {
 leader() { lockctl leader show -o json | sed -n 's/.*"id": "n\([0-9]*\)".*/\1/p'; }
 
 tell "Three nodes, each a process with its own disk"
-cluster up
 export LOCKD_ADDR
 LOCKD_ADDR=$(url 1),$(url 2),$(url 3)
+cluster up
 expect 0 lockctl status
 
 tell "A run acquires the key 'deploy'"

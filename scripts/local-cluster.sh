@@ -6,8 +6,10 @@
 # The script signals only processes that it has started for DIR.
 
 set -euo pipefail
+unset CDPATH # with it, cd prints where it has gone
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)
+installed=/run/lockd # where an installed node has its socket
 
 usage() {
 	cat <<'USAGE'
@@ -144,7 +146,7 @@ process_arguments() {
 	if [[ -d /proc/self ]]; then
 		{ tr '\0' '\n' <"/proc/$1/cmdline"; } 2>/dev/null || true
 	else
-		ps -ww -o args= -p "$1" 2>/dev/null | tr ' ' '\n' || true
+		ps -ww -o args= -p "$1" 2>/dev/null | awk '{ gsub(/ --/, "\n--"); print }' || true # paths may have spaces
 	fi
 }
 
@@ -242,6 +244,7 @@ start_node() {
 	[[ -s $dir/cluster.key ]] || (umask 077 && "$bin/lockd" key >"$dir/cluster.key")
 	(
 		set -m # a process group of its own: Ctrl-C does not reach the node
+		[[ ! -d $installed ]] || export LOCKD_SOCKET=$home/lockd.sock # leave the default to the installed node
 		nohup "$bin/lockd" "--name=n$n" "--data-dir=$home" --initial-cluster="$members" --cluster-key="$dir/cluster.key" \
 			--listen="127.0.0.1:$(client_port "$n")" --peer-listen="127.0.0.1:$(peer_port "$n")" \
 			</dev/null >>"$home/lockd.log" 2>&1 &
@@ -280,6 +283,23 @@ up() {
 	done
 	wait_until 60 all_vote || fail_with_log 1 "not all nodes have joined"
 	say "$nodes of $nodes nodes are ready"
+	warn_of_another_cluster
+}
+
+# warn_of_another_cluster keeps an experiment with lockctl from taking locks in a real cluster.
+warn_of_another_cluster() {
+	local cause
+	if [[ -n ${LOCKD_CREDENTIALS:-} ]]; then
+		cause='LOCKD_CREDENTIALS is set'
+	elif [[ -n ${LOCKD_ADDR:-} && $LOCKD_ADDR != "$(addr)" ]]; then
+		cause='LOCKD_ADDR is set'
+	elif [[ -z ${LOCKD_ADDR:-} && -d $installed ]]; then
+		cause="$installed exists"
+	else
+		return 0
+	fi
+	say "$cause, so lockctl may use another cluster. To use this one, run:"
+	say "  unset LOCKD_CREDENTIALS; export LOCKD_ADDR=$(addr)"
 }
 
 down() {
