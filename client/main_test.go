@@ -18,6 +18,9 @@ var examples = flag.Bool("examples", false, "run the examples, against the clust
 func TestMain(m *testing.M) {
 	flag.Parse()
 	testenv.UnsetProxyVariables()
+	if !*examples {
+		testenv.UnsetLockdVariables()
+	}
 	if skip := flag.Lookup("test.skip").Value; !*examples {
 		_ = skip.Set(strings.TrimSuffix("^Example|"+skip.String(), "|")) // it accepts any text
 	}

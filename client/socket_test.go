@@ -8,11 +8,12 @@ import (
 	"testing"
 
 	"lockd/api"
+	"lockd/test/testenv"
 )
 
 func TestANodeIsReachedThroughItsUnixSocket(t *testing.T) {
 	t.Setenv("HTTP_PROXY", "http://127.0.0.1:1") // must not be asked
-	path := filepath.Join(t.TempDir(), "Sock et.sock")
+	path := filepath.Join(testenv.ShortDir(t), "Sock et.sock")
 	l, err := net.Listen("unix", path)
 	if err != nil {
 		t.Fatal(err)

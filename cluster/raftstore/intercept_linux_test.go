@@ -129,6 +129,8 @@ const (
 // returns the child's output.
 func intercept(t *testing.T, child *exec.Cmd, dir string, decide func(*write) verdict) string {
 	t.Helper()
+	dir, err := filepath.EvalSymlinks(dir) // /proc shows resolved paths
+	must(t, err)
 	sockets, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	must(t, err)
 	defer unix.Close(sockets[0])

@@ -174,7 +174,8 @@ func TestAFailedReadOfTheLogEndsTheNodeAndIsNoDamage(t *testing.T) {
 	sink, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
 	must(t, err)
 	defer sink.Close()
-	path := logFile(t, dir)
+	path, err := filepath.EvalSymlinks(logFile(t, dir))
+	must(t, err)
 	for fd := range 1024 {
 		if target, _ := os.Readlink(fmt.Sprint("/proc/self/fd/", fd)); target == path {
 			must(t, unix.Dup3(int(sink.Fd()), fd, unix.O_CLOEXEC))

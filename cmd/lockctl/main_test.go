@@ -15,9 +15,15 @@ import (
 
 	"lockd/cmd/lockctl/internal/cmdline"
 	"lockd/cmd/lockctl/internal/exit"
+	"lockd/test/testenv"
 )
 
 var update = flag.Bool("update", false, "write the golden files and docs/lockctl/commands.md anew")
+
+func TestMain(m *testing.M) {
+	testenv.UnsetLockdVariables()
+	m.Run()
+}
 
 // golden compares text with a file.
 func golden(t *testing.T, file, got string) {

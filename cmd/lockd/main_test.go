@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"lockd/internal/unixsocket"
+	"lockd/test/testenv"
 )
 
 func TestAMissingCertificateIsAUsageError(t *testing.T) {
@@ -60,7 +61,7 @@ func TestHelpNamesNoFlagsDefaultTwice(t *testing.T) {
 
 func TestANodeServesItsUnixSocketAndSurvivesHangups(t *testing.T) {
 	folder := t.TempDir()
-	path, notify := filepath.Join(folder, "data", "lockd.sock"), filepath.Join(folder, "notify")
+	path, notify := filepath.Join(folder, "data", "lockd.sock"), filepath.Join(testenv.ShortDir(t), "notify")
 	manager, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: notify, Net: "unixgram"})
 	if err != nil {
 		t.Fatal(err)

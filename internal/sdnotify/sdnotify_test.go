@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"lockd/test/testenv"
 )
 
 func monotonic() time.Duration {
@@ -48,7 +50,7 @@ func (m *manager) next() string {
 }
 
 func TestTheServiceManagerIsTold(t *testing.T) {
-	for _, socket := range []string{filepath.Join(t.TempDir(), "notify"), "@lockd-sdnotify-" + strconv.Itoa(os.Getpid())} {
+	for _, socket := range []string{filepath.Join(testenv.ShortDir(t), "notify"), "@lockd-sdnotify-" + strconv.Itoa(os.Getpid())} {
 		m := listen(t, socket)
 		n := New([]string{"A=b", "NOTIFY_SOCKET=" + socket}, 1)
 		if err := n.Send(Ready); err != nil {

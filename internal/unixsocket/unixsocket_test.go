@@ -14,6 +14,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"lockd/test/testenv"
 )
 
 // serve answers each connection to path with "hello" until the test ends.
@@ -75,7 +77,7 @@ func TestALongPathWorks(t *testing.T) {
 }
 
 func TestOnlyTheSocketOfAnEndedProcessIsReplaced(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "lockd.sock")
+	path := filepath.Join(testenv.ShortDir(t), "lockd.sock")
 	ended, err := net.ListenUnix("unix", &net.UnixAddr{Name: path, Net: "unix"})
 	if err != nil {
 		t.Fatal(err)
@@ -111,13 +113,11 @@ func TestNobodyElseMayUseTheSocket(t *testing.T) {
 	if os.Getuid() != 0 || runtime.GOOS != "linux" {
 		t.Skip("needs root on Linux, to connect as another user")
 	}
-	folder := t.TempDir()
+	folder := testenv.ShortDir(t)
 	path := filepath.Join(folder, "lockd.sock")
 	serve(t, path)
-	for _, parent := range []string{folder, filepath.Dir(folder)} {
-		if err := os.Chmod(parent, 0o755); err != nil {
-			t.Fatal(err)
-		}
+	if err := os.Chmod(folder, 0o755); err != nil {
+		t.Fatal(err)
 	}
 	if text, err := askAs(t, 65534, path); !errors.Is(err, fs.ErrPermission) {
 		t.Errorf("with mode 0600: %q, %v", text, err)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"lockd/test/real"
+	"lockd/test/testenv"
 )
 
 func firstMatch(t *testing.T, file, pattern string) string {
@@ -27,11 +28,13 @@ func firstMatch(t *testing.T, file, pattern string) string {
 // inClone runs a script in a new clone without tags, whose origin/main is the current commit.
 func inClone(t *testing.T, script string) (string, error) {
 	t.Helper()
+	testenv.UnsetGitVariables(t)
 	oldest := real.Releases[0].Commit
 	if exec.Command("git", "-C", real.Root(), "merge-base", "--is-ancestor", oldest, "HEAD").Run() != nil {
 		t.Skip("this clone lacks the history (try 'git fetch --unshallow')")
 	}
-	const clone = `git clone -q --shared --no-tags "$0" . && git update-ref refs/remotes/origin/main HEAD && `
+	const clone = `git clone -q --shared --no-tags "$0" . && git update-ref refs/remotes/origin/main HEAD &&
+		git config tag.gpgSign false && `
 	command := exec.Command("sh", "-c", clone+script, real.Root())
 	command.Dir = t.TempDir()
 	out, err := command.CombinedOutput()

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"lockd/test/testenv"
 )
 
 func TestEachOldTextExistsExactlyOnce(t *testing.T) {
@@ -67,6 +69,7 @@ func TestChangesSelectTheirMutants(t *testing.T) {
 	if _, err := exec.LookPath("git"); err != nil {
 		t.Skip("needs git")
 	}
+	testenv.UnsetGitVariables(t)
 	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
 	root := t.TempDir()
 	mustGit := func(args string) {

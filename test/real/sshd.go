@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"lockd/test/testenv"
 )
 
 const sshdProgram = "/usr/sbin/sshd"
@@ -159,11 +161,7 @@ func (s *SSHD) check(err error) {
 // enough for a Unix socket.
 func PublicDir(tb testing.TB) string {
 	tb.Helper()
-	dir, err := os.MkdirTemp("/tmp", "lockd-")
-	if err != nil {
-		tb.Fatal(err)
-	}
-	tb.Cleanup(func() { _ = os.RemoveAll(dir) })
+	dir := testenv.ShortDir(tb)
 	if err := os.Chmod(dir, 0o755); err != nil {
 		tb.Fatal(err)
 	}

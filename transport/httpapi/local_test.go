@@ -12,6 +12,7 @@ import (
 	"lockd/cluster"
 	"lockd/fsm/access"
 	"lockd/fsm/membership"
+	"lockd/test/testenv"
 )
 
 // leaderless is a node that knows no leader.
@@ -23,7 +24,7 @@ func (leaderless) Events() *cluster.EventLog                                 { r
 func (leaderless) ListMembers() []membership.Listed                          { return nil }
 
 func TestSomeRequestsMustComeThroughTheUnixSocket(t *testing.T) {
-	socket := filepath.Join(t.TempDir(), "lockd.sock")
+	socket := filepath.Join(testenv.ShortDir(t), "lockd.sock")
 	config := DefaultConfig()
 	config.Node, config.NodeName, config.Socket = leaderless{}, "n1", socket
 	config.Membership = struct{ Membership }{}

@@ -21,7 +21,7 @@ import (
 // refusal returns the exit code and the status file of an Execute that must not reach the cluster.
 func refusal(t *testing.T, o *Options) (code int, status statusFile) {
 	t.Helper()
-	o.Names, o.Command, o.StatusFile = []string{"db"}, []string{"true"}, filepath.Join(t.TempDir(), "status")
+	o.Names, o.Command, o.StatusFile = []string{"db"}, []string{"/bin/sh"}, filepath.Join(t.TempDir(), "status")
 	o.TTL = time.Minute
 	code = exit.Code(t.Context(), Execute(t.Context(), Host{
 		Out: &render.Printer{Stderr: t.Output()},

@@ -51,7 +51,8 @@ func TestAnEmptyReportIsNotTheEndOfTheCommand(t *testing.T) {
 
 func TestACommandDoesNotStartAfterItsDeadline(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "ran")
-	config := shellConfig(t, ": >"+file)
+	t.Setenv("FILE", file)
+	config := shellConfig(t, `: >"$FILE"`)
 	config.TimeLeft = func() time.Duration { return -time.Millisecond }
 	p := prepare(t, nil, nil, nil)
 	err := p.Start(t.Context(), config)

@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"lockd/test/testenv"
 )
 
 // TestMain lets the test binary be the supervisor, too.
@@ -24,6 +26,7 @@ func TestMain(m *testing.M) {
 		}
 		os.Exit(0)
 	}
+	testenv.AppendSystemPath()
 	os.Exit(m.Run())
 }
 

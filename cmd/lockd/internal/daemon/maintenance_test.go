@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"lockd/internal/sdnotify"
+	"lockd/test/testenv"
 )
 
 // maintenanceTest is a maintenance in virtual time, with the socket of a service manager.
@@ -28,7 +29,7 @@ type maintenanceTest struct {
 }
 
 func withMaintenance(t *testing.T, test func(m *maintenanceTest)) {
-	path := filepath.Join(t.TempDir(), "notify")
+	path := filepath.Join(testenv.ShortDir(t), "notify")
 	manager, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: path, Net: "unixgram"})
 	if err != nil {
 		t.Fatal(err)
