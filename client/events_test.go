@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"lockd/api"
+	"lockd/test/testenv"
 )
 
 // An eventScript is what a server does with one connection to /v1/events.
@@ -150,7 +150,7 @@ func eventsThatFail() []eventCase {
 func TestEvents(t *testing.T) {
 	for _, tc := range append(eventsThatGoOn(), eventsThatFail()...) {
 		t.Run(tc.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testenv.Bubble(t, func(t *testing.T) {
 				f, resumed := streams(t, tc.scripts...)
 				c := f.client(newBubbleClock().Now)
 				defer f.stop(c)
@@ -177,7 +177,7 @@ func TestEvents(t *testing.T) {
 }
 
 func TestEventsEndWithTheirContext(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		f, _ := streams(t)
 		c := f.client(newBubbleClock().Now)
 		defer f.stop(c)

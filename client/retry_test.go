@@ -10,13 +10,14 @@ import (
 	"time"
 
 	"lockd/api"
+	"lockd/test/testenv"
 )
 
 // inBubble runs a test in virtual time with a client of a fake cluster. The client asks node
 // 0 first.
 func inBubble(t *testing.T, run func(t *testing.T, f *fake, c *Client, clk *bubbleClock)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		f, clk := newFake(t), newBubbleClock()
 		c := f.client(clk.Now).preferNode(0)
 		defer f.stop(c)

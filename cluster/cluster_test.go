@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"lockd/cluster/internal/replica"
@@ -15,6 +14,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"lockd/test/testenv"
 )
 
 // The ids of the members.
@@ -51,7 +52,7 @@ func inTunedCluster(t *testing.T, tune func(*Config), test func(t *testing.T, c 
 
 // inClusterOf runs the test with a cluster that begins with that many voters.
 func inClusterOf(t *testing.T, voters int, tune func(*Config), test func(t *testing.T, c *testCluster)) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		c := newTestCluster(t, voters, tune)
 		c.run(func() { test(t, c) })
 	})

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"lockd/fsm"
@@ -17,6 +16,8 @@ import (
 	"lockd/internal/memberid"
 
 	"github.com/hashicorp/raft"
+
+	"lockd/test/testenv"
 )
 
 // servesSoon fails the test unless a command succeeds at n within the 10 s of docs/GUARANTEES.md and extra.
@@ -74,7 +75,7 @@ func TestALeaderThatWaitsForASlowDiskWhichAMajorityCanSpareIsReplaced(t *testing
 		{"another's", 5, 2, []int{3, 4}},
 	} {
 		t.Run(x.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testenv.Bubble(t, func(t *testing.T) {
 				c := newSlowCluster(t, 3)
 				c.members = []string{n1, n2, n3, n4, "n5-00000005"}[:x.voters]
 				for _, id := range c.members {
@@ -187,7 +188,7 @@ func TestARemovalCountsOnNoMemberWhoseDiskHangs(t *testing.T) {
 		{5, []int{0, 1}, []int{2, 3}, false},
 	} {
 		for _, isIdle := range []bool{false, true} {
-			synctest.Test(t, func(t *testing.T) {
+			testenv.Bubble(t, func(t *testing.T) {
 				c := newSlowCluster(t, 3)
 				c.members = []string{n1, n2, n3, n4, "n5-00000005"}[:x.voters]
 				for _, id := range c.members {

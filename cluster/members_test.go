@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"lockd/cluster/raftstore"
@@ -18,6 +17,8 @@ import (
 	"lockd/gate"
 
 	"github.com/hashicorp/raft"
+
+	"lockd/test/testenv"
 )
 
 const later3 = "n3-00000033" // takes the place of n3
@@ -323,7 +324,7 @@ func TestACrashAtAnyStepIsMadeUpFor(t *testing.T) {
 
 // runWithCrash reports whether the victim has come to that step.
 func runWithCrash(t *testing.T, victim string, step int, after bool) (crashed bool) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		c := newTestCluster(t, 1, nil)
 		crash := func() {
 			crashed = true

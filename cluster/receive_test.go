@@ -10,6 +10,8 @@ import (
 	"lockd/fsm"
 
 	"github.com/hashicorp/raft"
+
+	"lockd/test/testenv"
 )
 
 // scripted is one real node, n1, of three voters. The test sends the messages of n2 and n3.
@@ -21,7 +23,7 @@ type scripted struct {
 }
 
 func withScriptedPeers(t *testing.T, test func(t *testing.T, s *scripted)) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		c := newSlowCluster(t, 3)
 		peers, _ := c.network.join(n2)
 		s := &scripted{t: t, node: c.start(n1), disk: c.disks[n1], peers: peers.(*memTransport).InmemTransport}

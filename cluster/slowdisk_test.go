@@ -19,6 +19,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"lockd/test/testenv"
 )
 
 // slowDisk is a node's log and votes on a disk that can be slow, or stand still.
@@ -68,7 +70,7 @@ type slowCluster struct {
 }
 
 func inSlowCluster(t *testing.T, test func(t *testing.T, c *slowCluster)) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		c := newSlowCluster(t, 3)
 		c.run(func() {
 			time.Sleep(2 * time.Second)
@@ -460,7 +462,7 @@ func TestAStopThatOneFollowerAloneReportsDeposesNoLeader(t *testing.T) {
 }
 
 func TestAClusterIsFoundedAndJoinedOnSlowDisksAndLongLinks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		c := newSlowCluster(t, 1)
 		for _, d := range c.disks {
 			d.setSync(500 * time.Millisecond)

@@ -21,6 +21,7 @@ import (
 	"lockd/api"
 	"lockd/cluster"
 	"lockd/cluster/raftstore"
+	"lockd/test/testenv"
 	"lockd/transport/httpapi"
 	"lockd/transport/httpapi/httpapitest"
 )
@@ -65,7 +66,7 @@ func withStores(t *testing.T, stores *raftstore.Stores, change func(*httpapi.Con
 	if err != nil {
 		t.Fatal(err)
 	}
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		decoded := new(atomic.Int32)
 		node := startNodeFrom(t, stores, countingReader(decoded))
 		config := httpapi.DefaultConfig()

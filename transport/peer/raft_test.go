@@ -11,12 +11,13 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"lockd/internal/limiter"
 
 	"github.com/hashicorp/raft"
+
+	"lockd/test/testenv"
 )
 
 var _ raft.WithClose = (*raft.NetworkTransport)(nil)
@@ -143,7 +144,7 @@ func TestSnapshotThatStallsIsGivenUp(t *testing.T) {
 
 // Each byte comes in time, but the snapshot would block raft's main goroutine for ever.
 func TestASnapshotThatTricklesIsGivenUp(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		in, out := net.Pipe()
 		var trickling sync.WaitGroup
 		defer trickling.Wait()

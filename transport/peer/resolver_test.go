@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"lockd/test/testenv"
 )
 
 // newTestResolver has a name server that takes delay for each answer.
@@ -34,7 +36,7 @@ func newTestResolver(t *testing.T, delay time.Duration, answer func() (string, e
 }
 
 func TestASlowNameServerDelaysTheFirstConnectionOnly(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		ip := "10.0.0.1"
 		r, stop := newTestResolver(t, 5*time.Second, func() (string, error) { return ip, nil })
 		defer stop()
@@ -69,7 +71,7 @@ func TestASlowNameServerDelaysTheFirstConnectionOnly(t *testing.T) {
 }
 
 func TestTheLastAnswerServesWhileTheNameServerIsDown(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		down := errors.New("no such host")
 		var err error
 		r, stop := newTestResolver(t, time.Millisecond, func() (string, error) { return "10.0.0.1", err })

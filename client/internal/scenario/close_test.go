@@ -5,10 +5,10 @@ import (
 	"errors"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"lockd/client"
+	"lockd/test/testenv"
 )
 
 func TestTheNextLeaderStartsWhenTheLeaderOfAClosedClientHasStopped(t *testing.T) {
@@ -19,7 +19,7 @@ func TestTheNextLeaderStartsWhenTheLeaderOfAClosedClientHasStopped(t *testing.T)
 		"too late":       {90 * time.Second, 2 * time.Second, time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testenv.Bubble(t, func(t *testing.T) {
 				w := newWorld(t)
 				defer w.close()
 				leader, _ := w.client("A")

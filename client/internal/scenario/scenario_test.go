@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"lockd/client"
+	"lockd/test/testenv"
 )
 
 // stepTime passes after each step. It covers the client's first pauses between attempts.
@@ -34,7 +35,7 @@ func TestScenarios(t *testing.T) {
 			for story := range strings.SplitSeq(string(text), "\n\n") {
 				name, _, _ := strings.Cut(strings.TrimPrefix(story, "# "), ":")
 				t.Run(name, func(t *testing.T) {
-					synctest.Test(t, func(t *testing.T) { runStory(t, story, filepath.Base(file), line) })
+					testenv.Bubble(t, func(t *testing.T) { runStory(t, story, filepath.Base(file), line) })
 				})
 				line += strings.Count(story, "\n") + 2
 			}

@@ -7,11 +7,11 @@ import (
 	"runtime"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/test/testenv"
 )
 
 // A block is what the function of WithLock can act on.
@@ -67,7 +67,7 @@ var blockOutcomes = map[string]struct {
 func TestWithLockRecordsWhatItsFunctionDid(t *testing.T) {
 	for name, want := range blockOutcomes {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testenv.Bubble(t, func(t *testing.T) {
 				w := newWorld(t)
 				defer w.close()
 				own, _ := w.client("A")

@@ -13,10 +13,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"lockd/test/testenv"
 )
 
 // certificateTest is a certificate and the files that it follows.
@@ -29,7 +30,7 @@ type certificateTest struct {
 // withCertificate runs the test in virtual time, with a certificate for "first".
 func withCertificate(t *testing.T, test func(c *certificateTest)) {
 	folder := t.TempDir()
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		paths := &Certificate{cert: filepath.Join(folder, "crt"), key: filepath.Join(folder, "key")}
 		c := &certificateTest{t: t, files: paths}
 		c.write("first", time.Hour)

@@ -35,7 +35,7 @@ func withMaintenance(t *testing.T, test func(m *maintenanceTest)) {
 		t.Fatal(err)
 	}
 	defer manager.Close()
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		m := &maintenanceTest{t: t, hangups: make(chan os.Signal, 1), manager: manager}
 		m.maintenance = &maintenance{
 			logger: hclog.New(&hclog.LoggerOptions{Output: &m.log}),
