@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"lockd/test/testenv"
 )
 
 const root = "../.."
@@ -53,6 +55,7 @@ func TestProgramsAndClientsHaveTheVersion(t *testing.T) {
 }
 
 func TestMakePrintsTheVersion(t *testing.T) {
+	testenv.AppendSystemPath()
 	out, err := exec.Command("make", "-s", "--no-print-directory", "-C", root, "version").Output()
 	if string(out) != Version+"\n" {
 		t.Errorf("make version prints %q, want %q: %v", out, Version, err)

@@ -16,7 +16,7 @@ func ShortDir(tb testing.TB) string {
 	return dir
 }
 
-// AppendSystemPath is for the TestMain of tests that run standard utilities, such as sleep.
+// AppendSystemPath is for tests that run standard utilities, such as sleep.
 func AppendSystemPath() {
 	_ = os.Setenv("PATH", os.Getenv("PATH")+":/usr/bin:/bin") // the name is valid
 }
