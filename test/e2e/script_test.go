@@ -249,3 +249,19 @@ func TestLocalClusterExplainsItsUsage(t *testing.T) {
 		t.Errorf("start without a cluster says %s", out)
 	}
 }
+
+func TestLocalClusterWarnsIfLockctlWouldUseAnotherCluster(t *testing.T) {
+	s := newScript(t)
+	s.run(0, "up", "--nodes", "1", "--port-base", strconv.Itoa(s.base))
+	own := strings.TrimSpace(s.run(0, "addr"))
+	for variable, want := range map[string]bool{
+		"LOCKD_ADDR=" + own: false, "LOCKD_ADDR=http://127.0.0.1:1": true, "LOCKD_CREDENTIALS=file": true,
+	} {
+		cmd := s.command("up")
+		cmd.Env = append(cmd.Env, variable)
+		out, err := cmd.CombinedOutput()
+		if warns := strings.Contains(string(out), "export LOCKD_ADDR="+own); err != nil || warns != want {
+			t.Errorf("with %s: %v\n%s", variable, err, out)
+		}
+	}
+}
