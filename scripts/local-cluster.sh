@@ -32,6 +32,7 @@ USAGE
 }
 
 say() { printf '%s\n' "$*" >&2; }
+quote() { printf '%q' "$1"; }
 fail() {
 	say "local-cluster: $*"
 	exit 1
@@ -94,12 +95,12 @@ load_settings() {
 		read -r nodes port_base <"$dir/cluster"
 		[[ ${asked_nodes:-$nodes} == "$nodes" && ${asked_base:-$port_base} == "$port_base" ]] ||
 			fail "the cluster in $dir has --nodes $nodes --port-base $port_base;" \
-				"give another --dir, or remove it with '$0 down --purge --dir $dir'"
+				"give another --dir, or remove it with '$(quote "$0") down --purge --dir $(quote "$dir")'"
 	elif [[ $command == down ]]; then
 		say "there is no cluster in $dir"
 		exit 0
 	elif [[ $command != up ]]; then
-		fail "there is no cluster in $dir: start one with 'local-cluster.sh up --dir $dir'"
+		fail "there is no cluster in $dir: start one with 'local-cluster.sh up --dir $(quote "$dir")'"
 	fi
 	nodes=${nodes:-3} port_base=${port_base:-7400}
 	[[ $nodes == [135] ]] || fail_usage "--nodes must be 1, 3 or 5, not '$nodes'"
@@ -235,7 +236,7 @@ start_node() {
 	fi
 	if listens "$(client_port "$n")" || listens "$(peer_port "$n")"; then
 		fail "another program uses port $(client_port "$n") or $(peer_port "$n") of n$n. Stop it, or remove this cluster" \
-			"with '$0 down --purge --dir $dir' and choose other ports: 'make cluster PORT_BASE=$((port_base + 100))'"
+			"with '$(quote "$0") down --purge --dir $(quote "$dir")' and choose other ports: 'make cluster PORT_BASE=$((port_base + 100))'"
 	fi
 	for ((i = 1; i <= nodes; i++)); do
 		members+="${members:+,}n$i=127.0.0.1:$(peer_port "$i")"
