@@ -15,6 +15,7 @@ import (
 
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/lockenv"
 	"lockd/cmd/lockctl/internal/render"
 )
 
@@ -25,6 +26,8 @@ func refusal(t *testing.T, o *Options) (code int, status statusFile) {
 	o.TTL = time.Minute
 	code = exit.Code(t.Context(), Execute(t.Context(), Host{
 		Out: &render.Printer{Stderr: t.Output()},
+		// An empty line, unlike an empty value, hides a "lockctl run" around the tests.
+		Env: lockenv.Env{lockenv.OuterRuns + "=\n"},
 		Connect: func(func(*client.Config)) (*client.Client, error) {
 			return client.New(client.Config{Addrs: []string{"unix:" + filepath.Join(t.TempDir(), "none")}})
 		},
