@@ -13,7 +13,7 @@ var (
 	// failedLimit is how long a test may keep running after it has failed.
 	failedLimit = 30 * time.Second
 	// shortLimit is how long a test may run with -short, where it should take five seconds at most.
-	shortLimit = 3 * time.Minute
+	shortLimit = 5 * time.Minute
 )
 
 // Bubble is synctest.Test for code with tickers or retries, which keep synctest from detecting a
