@@ -121,7 +121,7 @@ func buildBadProgram(t *testing.T) {
 
 func TestOnlyAFailureCausedByTheEditIsACatch(t *testing.T) {
 	if testing.Short() {
-		t.Skip("builds a dozen test programs")
+		t.Skip("takes seconds: run 'make test LENGTH=long'")
 	}
 	r := runner{source: t.TempDir()}
 	write(t, r.source, "go.mod", "module sample\n")
