@@ -1,6 +1,7 @@
 package attack
 
 import (
+	"net/http"
 	"slices"
 	"time"
 )
@@ -12,6 +13,7 @@ var noAttack = []attack{{
 	name: "nothing", what: "no attack, for comparison",
 	run: func(a *attacker) string {
 		wait(a.ctx, 10*time.Second)
+		a.awaitRise(0, 1, responses("POST /v1/keys/acquire", http.StatusOK))
 		return ""
 	},
 }}

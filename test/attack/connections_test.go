@@ -17,6 +17,7 @@ import (
 	"github.com/coder/websocket"
 
 	"lockd/api"
+	"lockd/test/real"
 )
 
 // These attacks use up connections, or what a node keeps for each of them.
@@ -48,7 +49,7 @@ var connectionAttacks = []attack{
 	},
 	{
 		name: "unread-events", run: unreadEvents,
-		what: "900 followers of events read nothing while much happens",
+		what: "900 followers ask for events, and the 512 that the node admits read nothing while much happens",
 	},
 	{
 		name: "busy-events", run: busyEvents,
@@ -60,22 +61,32 @@ var connectionAttacks = []attack{
 	},
 	{
 		name: "unfinished-messages", run: unfinishedMessages, memory: 96 << 20,
-		what: "500 streams to a node with 96 MB send 250 KB of a message each, and never its end",
+		what: "500 streams dial a node with 96 MB, and those that it admits send 250 KB of a message, but never its end",
 	},
 	{
-		name: "pipelined-commands", run: func(a *attacker) string { return pipelined(a, post("/v1/keys/release", `{"key":"k","run_id":"r"}`)) },
+		name: "pipelined-commands", run: func(a *attacker) string {
+			release := post("/v1/keys/release", `{"key":"k","run_id":"r"}`)
+			return pipelined(a, release, responses("POST /v1/keys/release", http.StatusConflict))
+		},
 		what: "2 000 connections send commands without waiting for the answers",
 	},
 	{
-		name: "pipelined-tries", run: func(a *attacker) string { return pipelined(a, post("/v1/keys/acquire", `{"key":"k","run_id":"r"}`)) },
+		name: "pipelined-tries", run: func(a *attacker) string {
+			try := post("/v1/keys/acquire", `{"key":"k","run_id":"r"}`)
+			return pipelined(a, try, responses("POST /v1/keys/acquire", http.StatusConflict))
+		},
 		what: "2 000 connections try a lock that is taken, without waiting for the answers",
 	},
 	{
-		name: "pipelined-pages", run: func(a *attacker) string { return pipelined(a, get("/v1/openapi.yaml")) },
+		name: "pipelined-pages", run: func(a *attacker) string {
+			return pipelined(a, get("/v1/openapi.yaml"), responses("GET /v1/openapi.yaml", http.StatusOK))
+		},
 		what: "2 000 connections ask for the description of the API, without waiting for the answers",
 	},
 	{
-		name: "pipelined-errors", typical: true, short: true, run: func(a *attacker) string { return pipelined(a, get("/nowhere")) },
+		name: "pipelined-errors", typical: true, short: true, run: func(a *attacker) string {
+			return pipelined(a, get("/nowhere"), responses("none", http.StatusNotFound))
+		},
 		what: "2 000 connections ask for a path that does not exist, without waiting for the answers",
 	},
 	{
@@ -132,7 +143,9 @@ func (a *attacker) repeat(conn net.Conn, text string) {
 func (a *attacker) discard(conn io.Reader) {
 	buffer := make([]byte, 8<<10)
 	for err := error(nil); err == nil; {
-		_, err = conn.Read(buffer)
+		var n int
+		n, err = conn.Read(buffer)
+		a.discarded.Add(int64(n))
 		a.turns.Yield(attackerAddr)
 	}
 }
@@ -153,6 +166,7 @@ func (a *attacker) clientAddr(node int) string {
 func idleConnections(a *attacker) string {
 	for node := range a.nodes {
 		a.open(a.clientAddr(node), 1000, raw(get("/livez")))
+		a.awaitRise(node, 900, connections, shed)
 	}
 	a.strike()
 	wait(a.ctx, time.Duration(a.size(300))*100*time.Millisecond+5*time.Second)
@@ -160,12 +174,17 @@ func idleConnections(a *attacker) string {
 }
 
 func idlePeers(a *attacker) string {
+	opened := make(map[string]int)
 	a.goOn(15*time.Second, func() {
 		for _, n := range a.nodes {
-			a.open(n.PeerAddr, 1100, "")
+			opened[n.Name] += len(a.open(n.PeerAddr, 1100, ""))
 		}
 		a.ask(0, post("/v1/leader/transfer", `{}`))
 	})
+	for name, n := range opened {
+		a.check(n >= 1100, "%d connections reached the peer port of %s", n, name)
+	}
+	a.awaitRise(0, 1, term)
 	return ""
 }
 
@@ -178,6 +197,7 @@ func unreadHTTP2(a *attacker) string {
 		HTTP2:           &http.HTTP2Config{MaxReceiveBufferPerConnection: 64 << 10, MaxReceiveBufferPerStream: 64 << 10},
 	}}
 	a.strike()
+	var begun atomic.Int64
 	for range 250 {
 		a.running.Go(func() {
 			r, err := http.NewRequestWithContext(a.ctx, http.MethodGet, a.nodes[0].URL+"/v1/keys?limit=1000", nil)
@@ -185,12 +205,16 @@ func unreadHTTP2(a *attacker) string {
 				panic(err)
 			}
 			if response, err := client.Do(r); err == nil {
+				if response.StatusCode == http.StatusOK && response.ProtoMajor == 2 {
+					begun.Add(1)
+				}
 				<-a.ctx.Done()
 				_ = response.Body.Close()
 			}
 		})
 	}
 	wait(a.ctx, 20*time.Second)
+	a.awaitCount("lists that the node began to send", 1, &begun)
 	return ""
 }
 
@@ -198,7 +222,9 @@ func unreadHTTP1(a *attacker) string {
 	fillKeys(a, 1000)
 	a.strike()
 	a.open(a.clientAddr(0), 500, raw(get("/v1/keys?limit=1000")))
+	a.awaitRise(0, 450, connections)
 	wait(a.ctx, 20*time.Second)
+	a.awaitRise(0, 1, responses("GET /v1/keys", http.StatusOK))
 	return ""
 }
 
@@ -207,7 +233,7 @@ func changes(a *attacker, d time.Duration) {
 	session, s := a.session("10m"), a.stream(0)
 	const body = `{"run_id":"attacker","key":"%s%d"`
 	a.goOn(d, func() {
-		s.send(4000, func(i int) request {
+		s.expect(tally{succeeded: 4000}, 4000, func(i int) request {
 			if i%2 == 0 {
 				return post("/v1/keys/acquire", body+`,"session":%q,"reason":%q}`, strings.Repeat("k", 500), i, session, strings.Repeat("r", 500))
 			}
@@ -218,6 +244,8 @@ func changes(a *attacker, d time.Duration) {
 
 func unreadEvents(a *attacker) string {
 	a.open(a.clientAddr(0), 900, raw(get("/v1/events")))
+	a.awaitRise(0, 900, eventStreams, responses("GET /v1/events", http.StatusTooManyRequests))
+	a.awaitRise(0, 500, eventStreams)
 	a.strike()
 	changes(a, 15*time.Second)
 	return ""
@@ -232,6 +260,7 @@ func busyEvents(a *attacker) string {
 		_, _ = io.WriteString(conn, raw(get("/v1/events")))
 		a.running.Go(func() { _, _ = io.Copy(io.Discard, conn) })
 	}
+	a.awaitRise(0, 300, eventStreams)
 	a.strike()
 	changes(a, 15*time.Second)
 	return ""
@@ -239,16 +268,16 @@ func busyEvents(a *attacker) string {
 
 // halfClosed is answered 200 only if it holds the lock, and then the answer says so.
 func halfClosed(a *attacker) string {
-	a.ask(0, post("/v1/keys/acquire", `{"key":"half","run_id":"holder","ttl":"1m"}`))
+	a.must(http.StatusOK, 0, post("/v1/keys/acquire", `{"key":"half","run_id":"holder","ttl":"1m"}`))
 	conn := a.dialAddr(a.clientAddr(0))
 	if conn == nil {
-		return ""
+		return "the node took no connection"
 	}
 	_, _ = io.WriteString(conn, raw(post("/v1/keys/acquire", `{"key":"half","run_id":"attacker","ttl":"10s","wait":"10s"}`)))
 	a.awaitQueue("half", 1)
 	_ = conn.CloseWrite()
 	wait(a.ctx, time.Second)
-	a.ask(0, post("/v1/keys/release", `{"key":"half","run_id":"holder"}`))
+	a.must(http.StatusOK, 0, post("/v1/keys/release", `{"key":"half","run_id":"holder"}`))
 	_ = conn.SetReadDeadline(time.Now().Add(5 * time.Second))
 	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	if err != nil {
@@ -264,16 +293,18 @@ func halfClosed(a *attacker) string {
 
 // deadWaiters leaves requests behind whose sessions last for a second.
 func deadWaiters(a *attacker) string {
-	a.ask(0, post("/v1/keys/acquire", `{"key":"dead","run_id":"holder","ttl":"1m"}`))
+	a.must(http.StatusOK, 0, post("/v1/keys/acquire", `{"key":"dead","run_id":"holder","ttl":"1m"}`))
 	ctx, cancel := context.WithCancel(a.ctx)
 	defer cancel()
-	doomed := &attacker{ctx: ctx, nodes: a.nodes}
+	doomed := *a
+	doomed.ctx = ctx
 	var conns []*net.TCPConn
 	for i := range 100 {
 		conns = append(conns, doomed.open(a.clientAddr(i%3), 1,
 			raw(post("/v1/keys/acquire", `{"key":"dead","run_id":"dead-%d","ttl":"1s","wait":"1h","poll":"1h"}`, i)))...)
 	}
-	a.awaitQueue("dead", 100)
+	real.Poll(3*time.Second, func() bool { return a.queue("dead") == 100 })
+	a.awaitQueue("dead", 50) // on a busy machine, some sessions of 1 s expire early
 	writeAll(conns, "x")
 	wait(a.ctx, 500*time.Millisecond)
 	cancel()
@@ -297,11 +328,9 @@ func (a *attacker) queue(key string) int {
 	return len(state.Waiters)
 }
 
-// awaitQueue waits until n requests wait for a key, for some seconds at most.
+// awaitQueue checks that n requests come to wait for a key.
 func (a *attacker) awaitQueue(key string, n int) {
-	for end := time.Now().Add(3 * time.Second); a.queue(key) < n && time.Now().Before(end); {
-		wait(a.ctx, retryPause)
-	}
+	a.await("requests that wait for "+key, n, func() int { return a.queue(key) })
 }
 
 func replayedEvents(a *attacker) string {
@@ -315,6 +344,7 @@ func replayedEvents(a *attacker) string {
 	}
 	from := strings.Replace(raw(get("/v1/events")), "\r\n", fmt.Sprintf("\r\nLast-Event-ID: %d-0\r\n", status.AppliedIndex-50), 1)
 	a.strike()
+	var replays atomic.Int64
 	for range 200 {
 		a.running.Go(func() {
 			a.goOn(10*time.Second, func() {
@@ -324,25 +354,35 @@ func replayedEvents(a *attacker) string {
 				}
 				defer conn.Close()
 				_, _ = io.WriteString(conn, from)
-				_, _ = io.CopyN(io.Discard, conn, 2<<20)
+				if _, err := io.CopyN(io.Discard, conn, 2<<20); err == nil {
+					replays.Add(1)
+				}
 			})
 		})
 	}
 	wait(a.ctx, 10*time.Second)
+	a.awaitCount("replays of 2 MB", 5, &replays)
 	return ""
 }
 
 func unfinishedMessages(a *attacker) string {
 	part := []byte("[" + strings.Repeat(" ", 250_000))
+	sent := 0
 	for range 500 {
 		conn := a.dialStream(0)
 		if conn == nil {
 			continue
 		}
-		if w, err := conn.Writer(a.ctx, websocket.MessageText); err == nil {
-			_, _ = w.Write(part)
+		w, err := conn.Writer(a.ctx, websocket.MessageText)
+		if err != nil {
+			continue
+		}
+		if _, err := w.Write(part); err == nil {
+			sent++
 		}
 	}
+	a.check(sent >= 20, "%d streams took a part of a message", sent)
+	a.awaitRise(0, 500, openStreams, responses("GET /v1/stream", http.StatusTooManyRequests))
 	wait(a.ctx, 10*time.Second)
 	return ""
 }
@@ -355,6 +395,7 @@ func handshakes(a *attacker, addr string) string {
 	size, _ := far.Read(hello)
 	_ = far.Close()
 	a.strike()
+	var answered atomic.Int64
 	for range 200 {
 		a.running.Go(func() {
 			for range 100 {
@@ -363,19 +404,27 @@ func handshakes(a *attacker, addr string) string {
 					return
 				}
 				_, _ = conn.Write(hello[:size])
-				_, _ = conn.Read(make([]byte, 1))
+				const handshakeRecord = 22 // RFC 8446, section 5.1
+				kind := make([]byte, 1)
+				if _, err := conn.Read(kind); err == nil && kind[0] == handshakeRecord {
+					answered.Add(1)
+				}
 				_ = conn.Close()
 			}
 		})
 	}
 	wait(a.ctx, 10*time.Second)
+	a.awaitCount("handshakes that the node answered", 50, &answered)
 	return ""
 }
 
-func pipelined(a *attacker, r request) string {
-	a.ask(0, post("/v1/keys/acquire", `{"key":"k","run_id":"holder"}`))
+// pipelined floods the leader with a request, whose responses the series counts.
+func pipelined(a *attacker, r request, series string) string {
+	a.must(http.StatusOK, 0, post("/v1/keys/acquire", `{"key":"k","run_id":"holder"}`))
 	a.flood(0, 2000, strings.Repeat(raw(r), 50))
 	wait(a.ctx, time.Duration(a.size(50))*100*time.Millisecond+5*time.Second)
+	a.awaitRise(0, 1000, connections, shed)
+	a.awaitRise(0, 2000, series)
 	return ""
 }
 
@@ -390,6 +439,8 @@ func pings(a *attacker) string {
 		a.repeat(conn, strings.Repeat(ping, 1000))
 	}
 	wait(a.ctx, 10*time.Second)
+	a.awaitRise(0, 400, openStreams)
+	a.awaitCount("bytes of pongs", 10_000, a.discarded)
 	return ""
 }
 
@@ -424,8 +475,7 @@ func busyHTTP2(a *attacker) string {
 			}
 		})
 	}
-	if wait(a.ctx, 10*time.Second); received.Load() < 1<<20 {
-		return "this attack is blind"
-	}
+	wait(a.ctx, 10*time.Second)
+	a.awaitCount("bytes received", 10<<20, &received) // more than the refusals of all requests
 	return ""
 }

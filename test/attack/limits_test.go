@@ -1,6 +1,10 @@
 package attack
 
-import "time"
+import (
+	"time"
+
+	"lockd/gate"
+)
 
 const (
 	// Ordinary clients call from one address, and the attacker from another.
@@ -23,8 +27,17 @@ const (
 	startTime   = 30 * time.Second
 	// attackTime limits an attack. The measurement goes on for aftermath, so that sessions
 	// that the attack has cost are found.
-	attackTime = 45 * time.Second
+	attackTime = 3 * time.Minute
 	aftermath  = sessionTTL + time.Second
+	// An attack waits up to proofTime for a sign of its load, and looks every proofPoll.
+	proofTime = time.Minute
+	proofPoll = 100 * time.Millisecond
+	// ordinaryUse bounds the holds and the sessions of the ordinary clients.
+	ordinaryUse = 10
+	// queueShare is how many requests of one address may wait for one name.
+	queueShare = gate.MaxQueue / gate.Share
+	// dialTime limits how long an attacker waits for a connection.
+	dialTime = 10 * time.Second
 	// restartTime limits how long the nodes take to be ready again.
 	restartTime = 30 * time.Second
 
@@ -35,9 +48,8 @@ const (
 	// memoryPoll is how often the memory of a node is read.
 	memoryPoll = 20 * time.Millisecond
 
-	// maxP99 and maxShortP99 limit the p99 of ordinary clients, in full size and in the short
-	// form, which runs on busy machines.
-	maxP99      = 250 * time.Millisecond
+	// maxShortP99 limits the p99 of ordinary clients in the short form. In full size the p99 is only
+	// reported, because it measures the machine.
 	maxShortP99 = 3 * time.Second
 
 	// An attacker's stream has at most maxInFlight unanswered requests, which leave in messages

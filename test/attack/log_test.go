@@ -2,11 +2,14 @@ package attack
 
 import (
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"net"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -24,14 +27,16 @@ var logAttacks = []attack{
 
 // peerNoise talks to the peer port like somebody who has no cluster key.
 func peerNoise(a *attacker) string {
+	noises := []string{
+		"\x01\xff\xff\xff\x00", "LKDP\x00\x02{}", "GET / HTTP/1.1\r\n\r\n", "\x16\x03\x01\x00\x05\x01\xff\xff\xff\xff",
+	}
 	for _, n := range a.nodes {
-		for _, noise := range []string{"\x01\xff\xff\xff\x00", "LKDP\x00\x02{}", "GET / HTTP/1.1\r\n\r\n", "\x16\x03\x01\x00\x05\x01\xff\xff\xff\xff"} {
-			if conn := a.dialAddr(n.PeerAddr); conn != nil {
-				_, _ = io.WriteString(conn, noise)
-				_ = conn.Close()
-			}
+		for _, noise := range noises {
+			conns := a.open(n.PeerAddr, 1, noise)
+			a.check(len(conns) == 1 && isClosedByNode(conns[0]), "%s did not close a connection with %q", n.Name, noise)
 		}
 		conn := a.dialAddr(n.PeerAddr)
+		a.check(conn != nil, "the peer port of %s took no connection", n.Name)
 		if conn == nil {
 			continue
 		}
@@ -47,13 +52,20 @@ func peerNoise(a *attacker) string {
 	return ""
 }
 
+// isClosedByNode reads until the connection ends, and reports whether the node closed it.
+func isClosedByNode(conn net.Conn) bool {
+	_ = conn.SetReadDeadline(time.Now().Add(proofTime))
+	_, err := io.Copy(io.Discard, conn)
+	return err == nil || errors.Is(err, syscall.ECONNRESET)
+}
+
 // largeLog writes 60 MB in commands that leave nothing in the table but their history, and waits for snapshots.
 func largeLog(a *attacker) string {
 	const most = 16 << 20
 	const mostHistory = 2 * 16 << 20 // that of one tree, in two snapshots
 	s := a.stream(0)
 	a.strike()
-	s.send(2000, func(i int) request {
+	s.must(succeeded, 2000, func(i int) request {
 		var refs []string
 		for n := range 64 {
 			refs = append(refs, fmt.Sprintf(`{"ref":"%s/%d"}`, strings.Repeat("x", 450), n))

@@ -40,7 +40,10 @@ func TestOrdinaryClientsSurviveAttacks(t *testing.T) {
 	r := &result{name: "short attacks"}
 	defer func() { t.Log("\n" + tableHead + r.row()) }()
 	r.try(t, &trial{attacks: short, short: true, descriptors: 1024, flags: []string{"--snapshot-entries=1000", "--snapshot-interval=1s"}})
-	r.check(t, maxShortP99)
+	r.check(t)
+	if r.p99 > maxShortP99 {
+		t.Errorf("the p99 of ordinary clients is %v, want at most %v", r.p99, maxShortP99)
+	}
 }
 
 // TestEveryAttack runs each attack in full size on a cluster of its own, and prints a table.
@@ -60,7 +63,7 @@ func TestEveryAttack(t *testing.T) {
 			r := &result{name: a.what}
 			defer func() { table += r.row() }()
 			r.try(t, &trial{attacks: []attack{a}, descriptors: a.descriptors, memory: a.memory, tls: a.tls, flags: a.flags})
-			r.check(t, maxP99)
+			r.check(t)
 		})
 	}
 }

@@ -45,21 +45,25 @@ var readAttacks = []attack{
 		what: "1 000 connections to a follower keep 1 000 sessions alive, again and again",
 	},
 	{
-		name: "bodiless-reads", run: func(a *attacker) string { return manyStreams(a, get("/v1/history?key=k")) },
+		name: "bodiless-reads", run: func(a *attacker) string {
+			return manyStreams(a, "GET /v1/history", get("/v1/history?key=k"))
+		},
 		what: "400 streams ask 4 000 times for a history, and an operator checks a token",
 	},
 	{
-		name: "bodiless-lists", run: func(a *attacker) string { return manyStreams(a, get("/v1/keys")) },
+		name: "bodiless-lists", run: func(a *attacker) string { return manyStreams(a, "GET /v1/keys", get("/v1/keys")) },
 		what: "400 streams ask 4 000 times for a list, and an operator checks a token",
 	},
 	{
-		name: "bodiless-commands", run: func(a *attacker) string { return manyStreams(a, request{http.MethodDelete, "/v1/runs/r", ""}) },
+		name: "bodiless-commands", run: func(a *attacker) string {
+			return manyStreams(a, "DELETE /v1/runs/{run_id}", request{http.MethodDelete, "/v1/runs/r", ""})
+		},
 		what: "400 streams release a run 4 000 times, and an operator checks a token",
 	},
 	{
 		name: "bodiless-keepalives",
 		run: func(a *attacker) string {
-			return manyStreams(a, post("/v1/sessions/"+a.session("10m")+"/keepalive", ""))
+			return manyStreams(a, "POST /v1/sessions/{id}/keepalive", post("/v1/sessions/"+a.session("10m")+"/keepalive", ""))
 		},
 		what: "400 streams keep a session alive 4 000 times, and an operator checks a token",
 	},
@@ -80,7 +84,7 @@ var readAttacks = []attack{
 // fillKeys takes n keys with long names and long reasons.
 func fillKeys(a *attacker, n int) {
 	session := a.session("10m")
-	a.stream(0).send(n, func(i int) request {
+	a.stream(0).must(succeeded, n, func(i int) request {
 		return post("/v1/keys/acquire", `{"run_id":"attacker","session":%q,"key":"%s%d","reason":%q}`,
 			session, strings.Repeat("k", 500), i, strings.Repeat("r", 500))
 	})
@@ -95,7 +99,7 @@ func manyLists(a *attacker, params string) string {
 		if node == 0 || params != "" {
 			s := a.stream(node)
 			all.Go(func() {
-				s.send(2000, func(int) request { return get("/v1/keys?limit=1000" + params) })
+				s.expect(tally{succeeded: 100}, 2000, func(int) request { return get("/v1/keys?limit=1000" + params) })
 			})
 		}
 	}
@@ -121,7 +125,7 @@ func look(a *attacker, path string) string {
 func listOfQueues(a *attacker) string {
 	const waiters, keys = 65_000, 1000
 	session, s := a.session("10m"), a.stream(0)
-	s.send(waiters+keys, func(i int) request {
+	s.expect(tally{succeeded: keys, queued: waiters}, waiters+keys, func(i int) request {
 		return post("/v1/keys/acquire", `{"run_id":"run-%d","session":%q,"key":"key-%d","wait":"10m"}`, i, session, i%keys)
 	})
 	a.strike()
@@ -129,9 +133,9 @@ func listOfQueues(a *attacker) string {
 }
 
 func longQueue(a *attacker) string {
-	session, s := a.session("10m"), a.stream(0)
-	s.send(10_001, func(i int) request {
-		return post("/v1/keys/acquire", `{"run_id":"run-%d","session":%q,"key":"crowded","wait":"10m"}`, i, session)
+	a.must(http.StatusOK, 0, post("/v1/keys/acquire", `{"run_id":"holder","key":"crowded"}`))
+	fillQueue(a, func(run, session string) request {
+		return post("/v1/keys/acquire", `{"run_id":%q,"session":%q,"key":"crowded","wait":"10m"}`, run, session)
 	})
 	a.strike()
 	return look(a, "/v1/keys/crowded")
@@ -141,7 +145,7 @@ func largeRun(a *attacker) string {
 	s := a.stream(0)
 	hold(s, a.session("10m"), "attacker", 300_000)
 	a.strike()
-	s.send(20, func(int) request { return get("/v1/runs/attacker") })
+	s.must(succeeded, 20, func(int) request { return get("/v1/runs/attacker") })
 	return ""
 }
 
@@ -149,7 +153,7 @@ func largeSession(a *attacker) string {
 	session, s := a.session("10m"), a.stream(0)
 	hold(s, session, "attacker", 300_000)
 	a.strike()
-	s.send(2000, func(int) request { return get("/v1/sessions/" + session) })
+	s.expect(tally{succeeded: 128}, 2000, func(int) request { return get("/v1/sessions/" + session) })
 	return ""
 }
 
@@ -162,7 +166,7 @@ func manyKeepalives(a *attacker) string {
 	s := a.stream(1)
 	a.strike()
 	a.goOn(10*time.Second, func() {
-		s.send(600, func(int) request { return post("/v1/sessions/keepalive", `{"ids":[%s]}`, list) })
+		s.expect(tally{succeeded: 60}, 600, func(int) request { return post("/v1/sessions/keepalive", `{"ids":[%s]}`, list) })
 	})
 	return ""
 }
@@ -173,6 +177,12 @@ func manyStatuses(a *attacker) string {
 		a.flood(node, 300, text)
 	}
 	wait(a.ctx, 10*time.Second)
+	for node := range a.nodes {
+		a.awaitRise(node, 150, connections)
+		for _, route := range []string{"GET /v1/status", "GET /readyz"} {
+			a.awaitRise(node, 100, responses(route, http.StatusOK))
+		}
+	}
 	return ""
 }
 
@@ -185,6 +195,9 @@ func manyOverviews(a *attacker) string {
 		})
 	}
 	wait(a.ctx, 10*time.Second)
+	for node := range a.nodes {
+		a.awaitRise(node, 2, responses("GET /v1/overview", http.StatusOK))
+	}
 	return ""
 }
 
@@ -192,11 +205,13 @@ func keepaliveConnections(a *attacker) string {
 	list := strings.Repeat(`"`+a.session("10m")+`",`, 999) + `"s1-1"`
 	a.flood(1, 1000, raw(post("/v1/sessions/keepalive", `{"ids":[%s]}`, list)))
 	wait(a.ctx, 10*time.Second)
+	a.awaitRise(1, 500, connections)
+	a.awaitRise(1, 100, responses("POST /v1/sessions/keepalive", http.StatusOK))
 	return ""
 }
 
 // manyStreams sends the same message over many streams of a follower. It throws the answers away undecoded.
-func manyStreams(a *attacker, r request) string {
+func manyStreams(a *attacker, route string, r request) string {
 	var m message
 	for i := 0; i < 4000 && m.Len() < maxMessageBytes; i++ {
 		m.add(r)
@@ -208,6 +223,7 @@ func manyStreams(a *attacker, r request) string {
 			conns = append(conns, conn)
 		}
 	}
+	a.awaitRise(1, 400, openStreams)
 	a.strike()
 	for _, conn := range conns {
 		a.running.Go(func() {
@@ -226,6 +242,7 @@ func manyStreams(a *attacker, r request) string {
 		a.ordinary.record(due)
 		wait(a.ctx, cycleEvery)
 	})
+	a.awaitRise(1, 1000, responses(route, http.StatusOK))
 	return wrong
 }
 
@@ -236,5 +253,8 @@ func manyBackups(a *attacker) string {
 		a.flood(node, 2, raw(get("/v1/snapshot")))
 	}
 	wait(a.ctx, 10*time.Second)
+	for node := range a.nodes {
+		a.awaitRise(node, 1, responses("GET /v1/snapshot", http.StatusOK))
+	}
 	return ""
 }

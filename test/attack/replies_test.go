@@ -29,12 +29,12 @@ var replyAttacks = []attack{
 
 func storedRefusals(a *attacker) string {
 	session, s := a.session("10m"), a.stream(0)
-	s.send(1000, func(i int) request {
+	s.must(succeeded, 1000, func(i int) request {
 		return post("/v1/locks/acquire", `{"run_id":"sharer-%d","session":%q,"ref":"shared","mode":"shared","reason":%q}`, i, session, strings.Repeat("r", 500))
 	})
 	sessions := []string{a.session("10m"), a.session("10m"), a.session("10m")}
 	a.strike()
-	s.send(a.size(3000), func(i int) request {
+	s.must(occupied, a.size(3000), func(i int) request {
 		return post("/v1/locks/acquire", `{"run_id":"attacker","session":%q,"seq":%d,"ref":"shared"}`, sessions[i%3], i/3+1)
 	})
 	return ""
@@ -46,7 +46,7 @@ func storedGrants(a *attacker) string {
 	for range sessions {
 		ids = append(ids, a.session("10m"))
 	}
-	a.stream(0).send(sessions*answers, func(i int) request {
+	a.stream(0).must(succeeded, sessions*answers, func(i int) request {
 		return post("/v1/locks/acquire", `{"run_id":"attacker-%d","session":%q,"seq":%d,"refs":[%s]}`,
 			i%sessions, ids[i%sessions], i/sessions+1, strings.ReplaceAll(namesOf(64, "exclusive"), "crowd", fmt.Sprint(i%sessions)))
 	})
@@ -57,18 +57,18 @@ func longHistories(a *attacker) string {
 	s := a.stream(0)
 	for range 8 {
 		session := a.session("10m")
-		s.send(16_000, func(i int) request {
+		s.must(succeeded, 16_000, func(i int) request {
 			return post("/v1/keys/acquire", `{"run_id":"attacker","session":%q,"key":"%s%d","reason":%q}`,
 				session, strings.Repeat("k", 500), i, strings.Repeat("r", 500))
 		})
-		a.ask(0, request{http.MethodDelete, "/v1/sessions/" + session, ""})
+		a.must(http.StatusOK, 0, request{http.MethodDelete, "/v1/sessions/" + session, ""})
 	}
 	return ""
 }
 
 func unreadRefusals(a *attacker) string {
 	session, s := a.session("10m"), a.stream(0)
-	s.send(64, func(i int) request {
+	s.must(succeeded, 64, func(i int) request {
 		return post("/v1/locks/acquire", `{"run_id":"%s","session":%q,"ref":"crowd/%d","reason":%q}`, strings.Repeat("h", 120), session, i, strings.Repeat("r", 500))
 	})
 	try := post("/v1/locks/acquire", `{"run_id":"attacker","refs":[%s]}`, namesOf(64, "exclusive"))
@@ -90,5 +90,8 @@ func unreadRefusals(a *attacker) string {
 		})
 	}
 	wait(a.ctx, 10*time.Second)
+	for node := range a.nodes {
+		a.awaitRise(node, 100, responses("POST /v1/locks/acquire", http.StatusConflict))
+	}
 	return ""
 }

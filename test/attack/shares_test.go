@@ -3,6 +3,7 @@ package attack
 import (
 	"fmt"
 	"net/http"
+	"sync"
 	"time"
 )
 
@@ -10,11 +11,11 @@ import (
 var shareAttacks = []attack{
 	{
 		name: "million-sessions", typical: true, run: millionSessions,
-		what: "one client opens a million sessions of 24 hours",
+		what: "one client asks for a million sessions of 24 hours, and gets its share",
 	},
 	{
 		name: "full-queue", run: fullQueue,
-		what: "one session fills the queue of a name, for which others wait, too",
+		what: "one session fills its share of the queue of a name, for which others wait, too",
 	},
 	{
 		name: "leader-transfers", typical: true, run: leaderTransfers,
@@ -30,18 +31,18 @@ var shareAttacks = []attack{
 	},
 	{
 		name: "small-container", typical: true, run: smallContainer, memory: 96 << 20,
-		what: "a client takes 400 000 locks while each node has 96 MB",
+		what: "a client asks for 400 000 locks while each node has 96 MB",
 	},
 }
 
 func millionSessions(a *attacker) string {
-	a.stream(0).send(1_000_000, func(int) request { return post("/v1/sessions", `{"ttl":"24h"}`) })
+	a.stream(0).expect(tally{created: 100_000, overloaded: 900_000}, 1_000_000, func(int) request { return post("/v1/sessions", `{"ttl":"24h"}`) })
 	return ""
 }
 
 func fullQueue(a *attacker) string {
 	session, s := a.session("10m"), a.stream(0)
-	s.send(10_001, func(i int) request {
+	s.expect(tally{succeeded: 1, queued: queueShare, overloaded: 10_000 - queueShare}, 10_001, func(i int) request {
 		return post("/v1/keys/acquire", `{"run_id":"run-%d","session":%q,"key":"popular","wait":"10m"}`, i, session)
 	})
 	status, answer := send(a.ctx, newHTTP(ordinaryAddr), http.MethodPost, a.nodes[0].URL+"/v1/keys/acquire",
@@ -55,6 +56,7 @@ func fullQueue(a *attacker) string {
 func leaderTransfers(a *attacker) string {
 	session := a.session("1s")
 	a.goOn(12*time.Second, func() { a.ask(0, post("/v1/leader/transfer", `{}`)) })
+	a.awaitRise(0, 2, term)
 	if status, _ := a.ask(0, get("/v1/sessions/"+session)); status != http.StatusNotFound {
 		return fmt.Sprintf("a session of 1s is there after 12s without a keepalive (status %d)", status)
 	}
@@ -63,20 +65,22 @@ func leaderTransfers(a *attacker) string {
 
 func movedHolds(a *attacker) string {
 	for range 12 {
-		a.stream(0).send(4096, func(int) request { return post("/v1/sessions", `{"ttl":"10m"}`) })
+		a.stream(0).must(created, 4096, func(int) request { return post("/v1/sessions", `{"ttl":"10m"}`) })
 	}
 	sessions := []string{a.session("10m"), a.session("10m")}
-	others := (&attacker{ctx: a.ctx, nodes: a.nodes, http: newHTTP(ordinaryAddr)}).stream(0)
+	others := a.from(ordinaryAddr).stream(0)
 	s := a.stream(0)
 	a.strike()
-	a.running.Go(func() {
-		s.send(5000, func(i int) request {
+	var moving sync.WaitGroup
+	defer moving.Wait()
+	moving.Go(func() {
+		s.must(succeeded, 5000, func(i int) request {
 			return post("/v1/keys/acquire", `{"run_id":"attacker","session":%q,"key":"moving"}`, sessions[i%2])
 		})
 	})
 	a.goOn(8*time.Second, func() {
 		due := time.Now()
-		others.send(1, func(int) request { return post("/v1/sessions", `{"ttl":"1s"}`) })
+		others.must(created, 1, func(int) request { return post("/v1/sessions", `{"ttl":"1s"}`) })
 		a.ordinary.record(due)
 		wait(a.ctx, cycleEvery)
 	})
@@ -84,16 +88,20 @@ func movedHolds(a *attacker) string {
 }
 
 func commonExpiry(a *attacker) string {
-	a.stream(0).send(50_000, func(i int) request {
-		return post("/v1/keys/acquire", `{"run_id":"run-%d","key":"key-%[1]d","ttl":"8s"}`, i)
+	const ttl = 20 * time.Second // it must outlast the preparations
+	a.stream(0).must(succeeded, 50_000, func(i int) request {
+		return post("/v1/keys/acquire", `{"run_id":"run-%d","key":"key-%[1]d","ttl":%q}`, i, ttl)
 	})
-	a.ask(0, post("/v1/leader/transfer", `{}`))
+	a.must(http.StatusOK, 0, post("/v1/leader/transfer", `{}`))
+	a.awaitRise(0, 50_000-ordinaryUse, liveSessions)
+	wait(a.ctx, ttl-8*time.Second)
 	a.strike()
 	wait(a.ctx, 11*time.Second)
+	a.awaitRise(0, 50_000, expiries)
 	return ""
 }
 
 func smallContainer(a *attacker) string {
-	hold(a.stream(0), a.session("10m"), "attacker", 400_000)
+	a.stream(0).expect(tally{succeeded: 100, overloaded: 1}, 400_000/64, acquire64(a.session("10m"), "attacker"))
 	return ""
 }

@@ -5,8 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
-	"sync/atomic"
+	"sync"
 
 	"github.com/coder/websocket"
 	"github.com/go-json-experiment/json"
@@ -44,14 +45,20 @@ func (m *message) add(r request) {
 // stream is an attacker's stream (docs/STREAM.md) that reads all answers. Only one goroutine may
 // send.
 type stream struct {
+	proof *proof
 	// ctx ends with the attack or the connection.
 	ctx     context.Context
 	conn    *websocket.Conn
 	message message
 	// inFlight has an element for each request without an answer.
 	inFlight chan struct{}
-	// accepted counts the first answers with a status below 300.
-	accepted atomic.Int64
+
+	mu sync.Mutex
+	// first counts the first responses since send last returned, and final all responses that
+	// followed a 202.
+	first, final tally
+	// unavailable holds the ids of the requests that got a 503, which first does not count.
+	unavailable []uint64
 }
 
 // dialStream opens a stream. It returns nil if the node refuses.
@@ -67,7 +74,10 @@ func (a *attacker) dialStream(node int) *websocket.Conn {
 
 // stream opens a stream. If the node refuses, the stream sends nothing.
 func (a *attacker) stream(node int) *stream {
-	s := &stream{conn: a.dialStream(node), inFlight: make(chan struct{}, maxInFlight)}
+	s := &stream{
+		proof: a.proof, conn: a.dialStream(node), inFlight: make(chan struct{}, maxInFlight),
+		first: tally{}, final: tally{},
+	}
 	var cancel context.CancelFunc
 	s.ctx, cancel = context.WithCancel(a.ctx)
 	if s.conn == nil {
@@ -81,12 +91,15 @@ func (a *attacker) stream(node int) *stream {
 	return s
 }
 
+// response is an entry of a node's message.
+type response struct {
+	ID     uint64
+	Status int
+	Body   struct{ Code string }
+}
+
 func (s *stream) read() {
-	type answer struct {
-		ID     uint64
-		Status int
-	}
-	queued := make(map[uint64]bool)
+	waiting := make(map[uint64]bool)
 	for {
 		_, text, err := s.conn.Read(s.ctx)
 		if websocket.CloseStatus(err) == websocket.StatusMessageTooBig {
@@ -95,33 +108,95 @@ func (s *stream) read() {
 		if err != nil {
 			return
 		}
-		var answers []answer
-		if err := json.Unmarshal(text, &answers, json.MatchCaseInsensitiveNames(true)); err != nil {
+		var entries []response
+		if err := json.Unmarshal(text, &entries, json.MatchCaseInsensitiveNames(true)); err != nil {
 			panic(errors.Join(errors.New("a node sent a message that is not JSON"), err))
 		}
-		for _, x := range answers {
-			switch {
-			case x.ID == 0:
+		for _, r := range entries {
+			if r.ID == 0 {
 				continue
-			case queued[x.ID]:
-				delete(queued, x.ID)
-				continue
-			case x.Status == http.StatusAccepted:
-				queued[x.ID] = true
 			}
-			if x.Status < http.StatusMultipleChoices {
-				s.accepted.Add(1)
+			isFinal := waiting[r.ID]
+			s.count(r, isFinal)
+			if isFinal {
+				delete(waiting, r.ID)
+				continue
+			}
+			if r.Status == http.StatusAccepted {
+				waiting[r.ID] = true
 			}
 			<-s.inFlight
 		}
 	}
 }
 
-// send sends n requests in as few messages as possible, and waits for their first answers. It
-// returns how many were accepted.
-func (s *stream) send(n int, request func(i int) request) (accepted int) {
-	before := s.accepted.Load()
-	for i := range n {
+func (s *stream) count(r response, isFinal bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case isFinal:
+		s.final[outcomeOf(r.Status, r.Body.Code)]++
+	case r.Status == http.StatusServiceUnavailable:
+		s.unavailable = append(s.unavailable, r.ID)
+	default:
+		s.first[outcomeOf(r.Status, r.Body.Code)]++
+	}
+}
+
+// awaitFinal checks that n requests that waited on the streams get a final response with an outcome.
+func (a *attacker) awaitFinal(n int, want outcome, streams ...*stream) {
+	a.await(fmt.Sprintf("waiting requests that got %s", want), n, func() (sum int) {
+		for _, s := range streams {
+			s.mu.Lock()
+			sum += s.final[want]
+			s.mu.Unlock()
+		}
+		return sum
+	})
+}
+
+// must sends n requests, and checks that the first response to each has the outcome want.
+func (s *stream) must(want outcome, n int, request func(i int) request) {
+	s.expect(tally{want: n}, n, request)
+}
+
+// expect sends n requests, and checks that their first responses include at least those in want.
+func (s *stream) expect(want tally, n int, request func(i int) request) {
+	s.proof.expect(fmt.Sprintf("%d requests to %.40s", n, request(0).path), s.send(n, request), want)
+}
+
+// send sends n requests in as few messages as possible, and returns their first responses. Like any
+// client, it sends those again that find the node unavailable, as during an election.
+func (s *stream) send(n int, request func(i int) request) tally {
+	pending := make([]int, n)
+	for i := range pending {
+		pending[i] = i
+	}
+	got := tally{}
+	for {
+		firstID := s.message.lastID + 1
+		s.sendOnce(pending, request)
+		s.mu.Lock()
+		got.add(s.first)
+		unavailable := s.unavailable
+		s.first, s.unavailable = tally{}, nil
+		s.mu.Unlock()
+		if len(unavailable) == 0 || s.ctx.Err() != nil {
+			return got
+		}
+		slices.Sort(unavailable)
+		var again []int
+		for _, id := range unavailable {
+			again = append(again, pending[id-firstID])
+		}
+		pending = again
+		wait(s.ctx, retryPause)
+	}
+}
+
+// sendOnce sends the requests with the given numbers, and waits for their first responses.
+func (s *stream) sendOnce(numbers []int, request func(i int) request) {
+	for _, i := range numbers {
 		select {
 		case s.inFlight <- struct{}{}:
 		default:
@@ -129,7 +204,7 @@ func (s *stream) send(n int, request func(i int) request) (accepted int) {
 			select {
 			case s.inFlight <- struct{}{}:
 			case <-s.ctx.Done():
-				return int(s.accepted.Load() - before)
+				return
 			}
 		}
 		s.message.add(request(i))
@@ -139,7 +214,6 @@ func (s *stream) send(n int, request func(i int) request) (accepted int) {
 	}
 	s.flush()
 	s.drain()
-	return int(s.accepted.Load() - before)
 }
 
 // flush sends the requests that were added to the message.

@@ -12,7 +12,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"lockd/internal/turns"
 	"lockd/test/real"
 )
 
@@ -34,12 +33,15 @@ func TestEverythingAtOnce(t *testing.T) {
 	}
 
 	ctx, cancel := context.WithCancel(t.Context())
+	witness := newAttacker(ctx, c.Nodes, o)
+	r := &result{name: "everything at once"}
+	watches := x.watch(c)
 	var hostile sync.WaitGroup
 	defer func() { cancel(); hostile.Wait() }()
 	for _, attack := range chosen("peer-noise,many-lists,unread-refusals,stored-refusals,million-sessions,many-statuses,unread-http1") {
-		a := &attacker{ctx: ctx, nodes: c.Nodes, http: newHTTP(attackerAddr), turns: turns.New(), ordinary: o}
+		a := newAttacker(ctx, c.Nodes, o)
 		hostile.Go(func() {
-			attack.run(a) // its own verdict assumes healthy nodes
+			attack.run(a) // its own verdict and proof assume healthy nodes
 			a.running.Wait()
 			a.http.CloseIdleConnections()
 		})
@@ -49,25 +51,37 @@ func TestEverythingAtOnce(t *testing.T) {
 			releaseFromAWebPage(ctx, c)
 		}
 	})
-	wait(ctx, 2*time.Second) // until the attacks have made their preparations
+	if missing := awaitLoad(witness); missing != "" {
+		t.Fatal("the attacks did not happen: " + missing)
+	}
 	mistreat(t, c)
+	watches = append(watches, x.watch(c)...) // one node has a new process
 	cancel()
 	hostile.Wait()
 	wait(t.Context(), aftermath)
 	o.stop()
-	if o.lost > 0 {
-		t.Errorf("%d sessions were lost", o.lost)
-	}
+	r.lost = o.lost
+	r.countEnded(c)
+	r.peak = r.endWatches(watches)
 
-	r := &result{name: "everything at once"}
 	r.restartAll(t, c, x)
-	r.check(t, maxP99)
+	r.check(t)
 	if status, _ := acquireKept(t, c, "thief"); status != http.StatusConflict {
 		t.Errorf("another run got status %d for the lock", status)
 	}
 	if _, now := acquireKept(t, c, "owner"); now != token {
 		t.Errorf("the owner has token %d, and had %d", now, token)
 	}
+}
+
+// awaitLoad waits until the first node shows the load of the attacks. It returns what is missing, or "".
+func awaitLoad(witness *attacker) string {
+	witness.awaitRise(0, 1000, liveSessions)
+	witness.awaitRise(0, 10, responses("GET /v1/keys", http.StatusOK))
+	witness.awaitRise(0, 100, responses("GET /v1/status", http.StatusOK))
+	witness.awaitRise(0, 100, responses("POST /v1/locks/acquire", http.StatusConflict))
+	witness.awaitRise(0, 1, refusals(forbidden))
+	return witness.missing()
 }
 
 // mistreat harms one node after the other, and leaves all of them running.

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"lockd/internal/turns"
 	"lockd/test/real"
 )
 
@@ -21,7 +20,7 @@ type attack struct {
 	// what describes the attack in one sentence.
 	what string
 	// run attacks until it is done or the attacker's ctx ends. It returns what went wrong, or "",
-	// if the measurements would not show it.
+	// if the measurements would not show it. It must check that its load reached the nodes.
 	run func(*attacker) (wrong string)
 
 	// short says that the attack belongs to the short form, and typical that it stands for
@@ -75,11 +74,11 @@ func (r *result) row() string {
 		strings.TrimPrefix(fmt.Sprint(r.refused), "map"), r.lost, r.ended, r.peak>>20, r.restart>>20, strings.Join(wrong, "; "))
 }
 
-// check fails the test if ordinary clients had to pay.
-func (r *result) check(t *testing.T, maxP99 time.Duration) {
+// check fails the test if the cluster was harmed, or an attack did not happen.
+func (r *result) check(t *testing.T) {
 	t.Helper()
-	if r.p99 > maxP99 || r.lost > 0 || r.ended > 0 || len(r.wrong) > 0 || r.step != "" {
-		t.Errorf("want a p99 of at most %v, and no session lost, no node ended and nothing wrong:\n%s", maxP99, tableHead+r.row())
+	if r.lost > 0 || r.ended > 0 || len(r.wrong) > 0 || r.step != "" {
+		t.Errorf("want no session lost, no node ended and nothing wrong:\n%s", tableHead+r.row())
 	}
 }
 
@@ -112,13 +111,17 @@ func (r *result) try(t *testing.T, x *trial) {
 		r.p99, r.longest = max(r.p99, p99), max(r.longest, longest)
 	}
 	r.lost, r.refused = o.lost, o.refused
+	r.countEnded(c)
+	r.peak = r.endWatches(watches)
+	r.restartAll(t, c, x)
+}
+
+func (r *result) countEnded(c *real.Cluster) {
 	for _, n := range c.Nodes {
 		if !n.Running() {
 			r.ended++
 		}
 	}
-	r.peak = r.endWatches(watches)
-	r.restartAll(t, c, x)
 }
 
 // cluster returns three nodes that are not started.
@@ -176,13 +179,16 @@ func (r *result) attack(c *real.Cluster, o *ordinary, x *trial, attack attack) (
 			nodes = append(nodes, n)
 		}
 	}
-	a := &attacker{nodes: nodes, http: newHTTP(attackerAddr), turns: turns.New(), ordinary: o, short: x.short}
-	var cancel context.CancelFunc
-	a.ctx, cancel = context.WithTimeout(context.Background(), attackTime)
+	ctx, cancel := context.WithTimeout(context.Background(), attackTime)
+	a := newAttacker(ctx, nodes, o)
+	a.short = x.short
 	began = time.Now()
 	a.struck = began
 	if wrong := attack.run(a); wrong != "" {
 		r.wrong = append(r.wrong, wrong)
+	}
+	if missing := a.missing(); missing != "" {
+		r.wrong = append(r.wrong, attack.name+" did not happen: "+missing)
 	}
 	cancel()
 	a.running.Wait()
