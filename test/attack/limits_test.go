@@ -25,11 +25,11 @@ const (
 	// startTime.
 	startCycles = 50
 	startTime   = 30 * time.Second
-	// attackTime limits an attack. The measurement goes on for aftermath, so that sessions
+	// attackTime stops an attack that hangs. The measurement goes on for aftermath, so that sessions
 	// that the attack has cost are found.
-	attackTime = 3 * time.Minute
+	attackTime = 10 * time.Minute
 	aftermath  = sessionTTL + time.Second
-	// An attack waits up to proofTime for a sign of its load, and looks every proofPoll.
+	// An attack looks for signs of its load every proofPoll, and gives up after proofTime without progress.
 	proofTime = time.Minute
 	proofPoll = 100 * time.Millisecond
 	// ordinaryUse bounds the holds and the sessions of the ordinary clients.

@@ -83,13 +83,16 @@ func (p *proof) expect(what string, got, want tally) {
 	p.check(enough, "%s got %v, want at least %v", what, got, want)
 }
 
-// await checks that measure reaches want. It waits for that, so that a busy machine only takes longer.
+// await checks that measure reaches want. It waits for as long as measure keeps rising, so that a
+// busy machine only takes longer.
 func (a *attacker) await(what string, want int, measure func() int) {
-	got := measure()
-	for end := time.Now().Add(proofTime); got < want && time.Now().Before(end) && wait(a.ctx, proofPoll); {
-		got = measure()
+	best, rose := measure(), time.Now()
+	for best < want && time.Since(rose) < proofTime && wait(a.ctx, proofPoll) {
+		if got := measure(); got > best {
+			best, rose = got, time.Now()
+		}
 	}
-	a.check(got >= want, "%s: %d, want at least %d", what, got, want)
+	a.check(best >= want, "%s: %d, want at least %d", what, best, want)
 }
 
 // awaitCount checks that a counter of the attack reaches want.

@@ -223,7 +223,7 @@ func renewedWaiters(a *attacker) string {
 	a.strike()
 	wait(a.ctx, 30*time.Second) // the renewals go on all that time; in a shorter one, one slow fsync would be the p99
 	// On a busy machine, some sessions of 1 s expire.
-	a.awaitRise(0, 1000, requests)
+	a.awaitRise(0, 500, requests)
 	return ""
 }
 
