@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"lockd/test/real"
+	"lockd/test/testenv"
 )
 
 // The full suite mostly waits, so it runs several tests on each core. The short form keeps the cores busy, and
@@ -18,6 +19,7 @@ const testsPerCore, maxParallel = 4, 8
 var binaries real.Binaries
 
 func TestMain(m *testing.M) {
+	testenv.UnsetLockdVariables() // the nodes would read them
 	real.KeepDataInMemory()
 	os.Exit(prepared(m))
 }
