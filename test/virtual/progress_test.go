@@ -21,8 +21,6 @@ const (
 	// The promise of docs/GUARANTEES.md: progressTime, and the fsyncs of an election and of a command.
 	progressTime, progressSyncs = 10 * time.Second, 7 + 4
 	defaultTTL                  = 15 * time.Second
-	// A leader hands over if its fsyncs take handOverFactor times as long as those of a majority.
-	handOverFactor = 3
 	// roundLength is how long the faults of a round last after the last one has begun.
 	roundLength   = 25 * time.Second
 	roundsPerSeed = 12
@@ -87,8 +85,6 @@ type round struct {
 	// served is when a command last succeeded, or the last fault began.
 	served  time.Time
 	longest time.Duration
-	// leaderSync is the slowest fsync with which a member may go on leading. A command takes four of them.
-	leaderSync time.Duration
 }
 
 func newRound(w *world) *round {
@@ -166,7 +162,6 @@ func (r *round) burdenTheHealthy() {
 		r.sync = []time.Duration{40 * time.Millisecond, 800 * time.Millisecond}[r.rng.IntN(2)]
 		r.trace("with an fsync of %v on %s", r.sync, r.healthy[0])
 		r.slow(r.healthy[0], r.sync-time.Millisecond, r.sync)
-		r.leaderSync = r.sync
 	}
 }
 
@@ -194,12 +189,10 @@ func (r *round) node(i int) string {
 	return r.through[i%len(r.through)]
 }
 
+// sendCommands waits for each response, because a command that succeeds slowly is not an outage.
 func (r *round) sendCommands(node int) {
 	for r.pause(500 * time.Millisecond) {
-		r.mu.Lock()
-		limit := 3*time.Second + 4*r.leaderSync
-		r.mu.Unlock()
-		if r.send(r.node(node), http.MethodDelete, "/v1/runs/nobody", nil, limit).ok() {
+		if r.serves(r.node(node), patience) {
 			r.mu.Lock()
 			r.served = time.Now()
 			r.mu.Unlock()
@@ -281,11 +274,6 @@ func (r *round) breakBy(kind int, name string) {
 func (r *round) slowDown(name string, long time.Duration) {
 	r.begins("an fsync of %s takes %v", name, long)
 	r.slow(name, long/2, long)
-	if long/2 < handOverFactor*r.sync {
-		r.mu.Lock()
-		r.leaderSync = max(r.leaderSync, min(long, handOverFactor*r.sync))
-		r.mu.Unlock()
-	}
 }
 
 // cutSome cuts some directions from and to the node, and returns them.
