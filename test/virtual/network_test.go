@@ -39,6 +39,8 @@ type network struct {
 	paused map[string]time.Time
 	// healed is closed at the next repair.
 	healed chan struct{}
+	// elections has its own lock.
+	elections elections
 }
 
 // port connects one process of a node to the network.

@@ -19,8 +19,11 @@ import (
 
 const (
 	// The promise of docs/GUARANTEES.md: progressTime, and the fsyncs of an election and of a command.
-	progressTime, progressSyncs = 10 * time.Second, 7 + 4
+	progressTime, progressSyncs = 10 * time.Second, electionSyncs + 4
 	defaultTTL                  = 15 * time.Second
+	// It allows one more election if the first is won by a voter whose fsyncs can exceed verySlowSync.
+	electionTime, electionSyncs = 2 * time.Second, 7
+	verySlowSync                = 2 * time.Second
 	// roundLength is how long the faults of a round last after the last one has begun.
 	roundLength   = 25 * time.Second
 	roundsPerSeed = 12
@@ -85,10 +88,17 @@ type round struct {
 	// served is when a command last succeeded, or the last fault began.
 	served  time.Time
 	longest time.Duration
+	// slowSyncs has the slowest fsync of each of the others whose disk is slow.
+	slowSyncs map[string]time.Duration
 }
 
+func emptyRound(w *world) *round {
+	return &round{world: w, ended: make(chan struct{}), slowSyncs: make(map[string]time.Duration)}
+}
+
+// newRound chooses the healthy members at random.
 func newRound(w *world) *round {
-	r := &round{world: w, ended: make(chan struct{})}
+	r := emptyRound(w)
 	leader := w.leader()
 	p := w.process(leader)
 	if p == nil {
@@ -203,13 +213,22 @@ func (r *round) sendCommands(node int) {
 func (r *round) watch() {
 	for r.pause(monitorInterval) {
 		r.mu.Lock()
-		waited := time.Since(r.served)
+		waited, limit := time.Since(r.served), r.outageLimit()
 		r.longest = max(r.longest, waited)
 		r.mu.Unlock()
-		if waited > progressTime+progressSyncs*r.sync {
+		if waited > limit {
 			r.violated("%v are healthy, and no command has succeeded for %v", r.healthy, waited)
 		}
 	}
+}
+
+// outageLimit returns how long after r.served a command must succeed. The caller holds r.mu.
+func (r *round) outageLimit() time.Duration {
+	limit := progressTime + progressSyncs*r.sync
+	if winner := r.network.elections.firstWinnerAfter(r.served); r.slowSyncs[winner] > verySlowSync {
+		limit += electionTime + electionSyncs*r.sync
+	}
+	return limit
 }
 
 // keepSession renews a session as the clients do: after a third of its TTL, and at the next node if that fails.
@@ -249,6 +268,7 @@ func (r *round) breakBy(kind int, name string) {
 		r.begins("%s is replaced", name)
 		r.crash(name)
 		r.disks[name].mend()
+		r.noteSync(name, 0)
 		r.changeMembers(&membership.Replace{Name: name}, slices.Clone(r.healthy)...)
 		r.joinEmpty(name, slices.Clone(r.healthy)...)
 	case 2, 3, 4:
@@ -274,6 +294,13 @@ func (r *round) breakBy(kind int, name string) {
 func (r *round) slowDown(name string, long time.Duration) {
 	r.begins("an fsync of %s takes %v", name, long)
 	r.slow(name, long/2, long)
+	r.noteSync(name, long)
+}
+
+func (r *round) noteSync(name string, slowest time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.slowSyncs[name] = slowest
 }
 
 // cutSome cuts some directions from and to the node, and returns them.

@@ -33,6 +33,7 @@ func (t *raftTransport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress)
 }
 
 func (t *raftTransport) AppendEntries(_ raft.ServerID, to raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	t.port.network.elections.observe(t.port.name, args.Term)
 	sent := *args
 	return call(t, to, &sent, nil, resp)
 }
