@@ -20,7 +20,7 @@ func TestWrongUsageIsSaid(t *testing.T) {
 		{"-timeout 0", "more than 0"},
 		{"-fsync -1s", "0 to 1s"},
 		{"-peers none -workloads J1 -lockctl /dev/null/lockctl", "-lockctl"},
-		{"-peers none -workloads C1 -callers /dev/null/callers", "make bench-clients-deps"},
+		{"-peers none -workloads C1 -callers /dev/null/callers", "make bench-clients"},
 		{"W1", "flags only"},
 	} {
 		var stderr strings.Builder
@@ -39,7 +39,7 @@ func TestJobsRunOnBothDisks(t *testing.T) {
 		"-peers=etcd", "-workloads=J1,J2,J4", "-repeat=1", "-seconds=0.1", "-fsync=5ms", "-dir=" + t.TempDir(),
 	}, &out, &progress)
 	if code == exitUsage {
-		t.Skipf("run 'make bench-peers-test' at the top of the tree: %s", progress.String())
+		t.Skipf("run 'make bench-test LENGTH=long' at the top of the tree: %s", progress.String())
 	}
 	if code != exitOK {
 		t.Fatalf("exit code %d\n%s", code, progress.String())

@@ -115,7 +115,7 @@ type program struct {
 
 func (p program) Check() error {
 	if _, err := os.Stat(p.dir); err != nil {
-		return fmt.Errorf("%w: run 'make bench-clients-deps' in the repository, or set -callers", err)
+		return fmt.Errorf("%w: run 'make bench-clients' in the repository, or set -callers", err)
 	}
 	return p.server.Check()
 }

@@ -62,7 +62,7 @@ type SSHD struct {
 // connections are closed. As on a real machine, that does not stop a remote command.
 func StartSSHD(tb testing.TB, env ...string) *SSHD {
 	tb.Helper()
-	NeedTools(tb, "ssh-deps", sshdProgram, "ssh", "ssh-keygen")
+	NeedTools(tb, "e2e", sshdProgram, "ssh", "ssh-keygen")
 	needLoginShell(tb)
 	dir := PublicDir(tb)
 	s := &SSHD{Bin: dir + "/bin", Config: dir + "/ssh_config", Home: dir + "/home", tb: tb, dir: dir}

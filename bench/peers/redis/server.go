@@ -36,7 +36,7 @@ func (d Driver) Name() string {
 // Check says what to install if it is missing.
 func (d Driver) Check() error {
 	if _, err := exec.LookPath(binary); err != nil {
-		return errors.New("there is no redis-server: install redis-server (Debian), or run 'make bench-peers' as root")
+		return errors.New("there is no redis-server: run 'make deps SUITE=bench-peers'")
 	}
 	return nil
 }

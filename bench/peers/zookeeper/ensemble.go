@@ -47,7 +47,7 @@ func (d Driver) Name() string {
 // Check says what to install if it is missing.
 func (d Driver) Check() error {
 	if _, err := os.Stat(jar); err != nil {
-		return errors.New("there is no " + jar + ": install zookeeper (Debian), or run 'make bench-peers' as root")
+		return errors.New("there is no " + jar + ": run 'make deps SUITE=bench-peers'")
 	}
 	if _, err := exec.LookPath("java"); err != nil {
 		return errors.New("ZooKeeper needs java: install default-jre-headless (Debian)")
