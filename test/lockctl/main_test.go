@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"lockd/test/real"
-	"lockd/test/testenv"
 )
 
 // The full suite mostly waits, so it runs several tests on each core. The short form keeps the cores busy, and
@@ -19,7 +18,6 @@ const testsPerCore, maxParallel = 4, 8
 var binaries real.Binaries
 
 func TestMain(m *testing.M) {
-	testenv.UnsetLockdVariables() // the nodes would read them
 	real.KeepDataInMemory()
 	os.Exit(prepared(m))
 }

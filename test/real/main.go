@@ -7,6 +7,8 @@ import (
 	"os/signal"
 	"syscall"
 	"testing"
+
+	"lockd/test/testenv"
 )
 
 // BuildAndRun is for TestMain: it builds the binaries, runs the tests and returns the exit
@@ -18,9 +20,7 @@ func BuildAndRun(m *testing.M, binaries *Binaries, race bool) int {
 			signal.Notify(make(chan os.Signal, 1), s)
 		}
 	}
-	for _, name := range []string{"LOCKD_ADDR", "LOCKD_CREDENTIALS"} {
-		_ = os.Unsetenv(name) // they would lead the tests' lockctl to the developer's own cluster
-	}
+	testenv.UnsetLockdVariables()
 	var err error
 	if *binaries, err = Build(race); err != nil {
 		fmt.Fprintln(os.Stderr, err)
