@@ -76,7 +76,7 @@ uninstall: # as root: remove what "make install" has installed, except for setti
 
 cluster: ## start three nodes on this machine (PORT_BASE=7500: other ports)
 	@scripts/local-cluster.sh up $(if $(PORT_BASE),--port-base $(PORT_BASE))
-	@LOCKD_ADDR=$$(scripts/local-cluster.sh addr) bin/lockctl status
+	@env -i LOCKD_ADDR=$$(scripts/local-cluster.sh addr) bin/lockctl status
 	@printf '\nTry these:\n'
 	@printf '  %s\n' \
 		$(if $(PORT_BASE),"export LOCKD_ADDR=$$(scripts/local-cluster.sh addr)") \

@@ -21,6 +21,8 @@ func BuildAndRun(m *testing.M, binaries *Binaries, race bool) int {
 		}
 	}
 	testenv.UnsetLockdVariables()
+	testenv.AppendSystemPath()
+	syscall.Umask(0o022) // lockctl fence refuses a directory that others can write to
 	var err error
 	if *binaries, err = Build(race); err != nil {
 		fmt.Fprintln(os.Stderr, err)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"lockd/cluster"
+	"lockd/test/testenv"
 )
 
 var (
@@ -26,6 +27,7 @@ var (
 // The heap is small, so by default the collector would scan the same goroutines many times a second.
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(400)
+	testenv.UnsetProxyVariables()
 	m.Run()
 }
 
