@@ -13,6 +13,7 @@ SEED        ?=
 SUITE       ?=
 # With NO_SKIPS=1, a missing tool or a test that skips unexpectedly is a failure.
 NO_SKIPS    ?=
+$(if $(filter-out 1,$(NO_SKIPS)),$(error NO_SKIPS is "$(NO_SKIPS)": set it to 1, or leave it out))
 VERSIONS    ?= oldest newest nswag
 BASELINE    ?= main
 VERSION     = $(shell sed -n 's/^const Version = "\(.*\)"/\1/p' internal/buildinfo/buildinfo.go)
@@ -215,7 +216,7 @@ search: ## try every short sequence of moves on the lock table (5 CPU minutes)
 	$(TEST) -v -run TestSearch ./gate -search.full
 
 fuzz: ## run every fuzz test for FUZZTIME (30s)
-	@$(GO) list -f '{{.Dir}}' ./... | while read -r folder; do \
+	@folders=$$($(GO) list -f '{{.Dir}}' ./...) && echo "$$folders" | while read -r folder; do \
 		for target in $$(sed -n 's/^func \(Fuzz[A-Za-z0-9_]*\)(.*/\1/p' "$$folder"/*_test.go 2>/dev/null); do \
 			echo "== $$target ($$folder)"; \
 			(cd "$$folder" && $(GO) test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 100x .) || exit 1; \
@@ -245,7 +246,7 @@ bench-baseline: ## renew bench/check/baseline.txt
 
 ##+ Release and document
 
-release-check: ## run everything that CI leaves out, and resume where it stopped (root, hours; SUITE=fault: one suite)
+release-check: ## run CI and everything that it leaves out, and resume where it stopped (root, hours; SUITE=fault: one suite)
 	@scripts/release-check run $(SUITE)
 
 compat-record: ## add what is new to the lists of "make compat"; it refuses if something has gone

@@ -35,6 +35,8 @@ type report struct {
 	// unexpected describes the skips that expected.txt does not allow.
 	unexpected              []string
 	passed, failed, skipped int
+	// hasRunTests says that -run has matched a test, down to its last subtest, in some package.
+	hasRunTests bool
 }
 
 func main() {
@@ -97,6 +99,9 @@ func (r *report) finishTest(name testName, result string) {
 
 func (r *report) finishPackage(name testName, result string) {
 	lines := r.output[name]
+	if result == "pass" && !strings.Contains(strings.Join(lines, ""), "no tests to run") {
+		r.hasRunTests = true
+	}
 	if result != "fail" {
 		r.print(lines[max(len(lines)-1, 0):]) // the line that begins with "ok" or "?"
 		return
@@ -125,7 +130,7 @@ func (r *report) verdict() error {
 		return fmt.Errorf("test/noskips/expected.txt does not allow these skips:\n%s", strings.Join(r.unexpected, ""))
 	case r.failed > 0:
 		return errors.New("tests have failed")
-	case r.passed == 0:
+	case r.passed == 0, !r.hasRunTests:
 		return errors.New("no test ran")
 	}
 	return nil

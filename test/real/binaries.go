@@ -55,7 +55,19 @@ func Build(race bool) (Binaries, error) {
 			return "", err
 		}
 	}
-	return Binaries(dir), compile(dir, race, packages)
+	return Binaries(dir), errors.Join(compile(dir, race, packages), leaveToOwner(dir))
+}
+
+// leaveToOwner gives dir and its parent to the owner of the source tree, if root runs the tests.
+// Otherwise that user could not build there after "sudo make disk".
+func leaveToOwner(dir string) error {
+	tree, err := os.Stat(Root())
+	if err != nil || os.Geteuid() != 0 {
+		return err
+	}
+	owner := tree.Sys().(*syscall.Stat_t)
+	uid, gid := int(owner.Uid), int(owner.Gid)
+	return errors.Join(os.Lchown(filepath.Dir(dir), uid, gid), os.Lchown(dir, uid, gid))
 }
 
 // chosenPrograms returns the absolute paths that the variables name, by program. A relative path

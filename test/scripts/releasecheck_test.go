@@ -26,6 +26,7 @@ Makefile always: ;
 
 func newReleaseClone(t *testing.T) clone {
 	c := newClone(t)
+	c.write(".ci/run", "#!/bin/sh\necho ci >>.git/ran\n")
 	c.commit("Makefile", quickMakefile)
 	return c
 }
@@ -60,11 +61,13 @@ func TestTheReleaseCheckResumesAfterAFailureOrAnInterruption(t *testing.T) {
 func TestAfterAFixOnlyTheAffectedSuitesRunAgain(t *testing.T) {
 	c := newReleaseClone(t)
 	c.succeeds("make release-check")
-	everything := strings.Replace(c.ran(), "mutants all", "mutants since", 1)
+	withAllMutants := c.ran()
+	everything := strings.Replace(withAllMutants, "mutants all", "mutants since", 1)
 	for _, fix := range []struct{ file, want string }{
 		{"CHANGELOG.md", ""},
-		{"test/attack/work_test.go", "attack, race, mutants since"},
-		{"clients/python/lockd/_client.py", "bench-test, clients, versions oldest, versions newest, mutants since"},
+		{"test/attack/work_test.go", "ci, attack, race, mutants since"},
+		{"clients/python/pyproject.toml", "ci, bench-test, clients, versions oldest, versions newest, mutants since"},
+		{"test/real/proxy.go", withAllMutants},
 		{"gate/acquire.go", everything},
 		{"an unknown/file", everything},
 	} {
@@ -120,7 +123,7 @@ func TestEverySuiteRunsInCIOrInTheReleaseCheck(t *testing.T) {
 		}
 		hasTwoForms := strings.Contains(rule, "by_length") || strings.Contains(rule, "TEST_AT_LENGTH")
 		isWholeInCI := !hasTwoForms && strings.Contains(ci, "'make "+name+"'")
-		isInReleaseCheck := regexp.MustCompile(`(?m)^\S+ +` + longForm + `( [A-Z]+=\w+)?$`).MatchString(beforeRelease)
+		isInReleaseCheck := regexp.MustCompile(`(?m)^\S+ +make ` + longForm + `( [A-Z]+=\w+)?$`).MatchString(beforeRelease)
 		if !isWholeInCI && !isInReleaseCheck {
 			t.Errorf("neither .ci/run nor scripts/release-check runs make %s", longForm)
 		}
