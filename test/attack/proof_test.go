@@ -102,18 +102,19 @@ func (a *attacker) awaitCount(what string, want int, counter *atomic.Int64) {
 
 // Series of a node's metrics. Each stands for the sum of all series that begin with it.
 const (
-	holds        = "lockd_table_holds "
-	requests     = "lockd_table_requests "
-	liveSessions = "lockd_table_sessions "
-	overloads    = "lockd_table_overloads_total "
-	expiries     = "lockd_session_expiries_total "
-	expiredHolds = "lockd_expiries_total "
-	waitingCalls = "lockd_http_waiting "
-	term         = "lockd_term "
-	connections  = "lockd_http_connections "
-	shed         = `lockd_http_refused_total{limit="connections"}`
-	openStreams  = "lockd_http_streams "
-	eventStreams = "lockd_http_event_streams "
+	holds         = "lockd_table_holds "
+	requests      = "lockd_table_requests "
+	liveSessions  = "lockd_table_sessions "
+	overloads     = "lockd_table_overloads_total "
+	expiries      = "lockd_session_expiries_total "
+	expiredHolds  = "lockd_expiries_total "
+	waitingCalls  = "lockd_http_waiting "
+	storedAnswers = "lockd_table_answers "
+	term          = "lockd_term "
+	connections   = "lockd_http_connections "
+	shed          = `lockd_http_refused_total{limit="connections"}`
+	openStreams   = "lockd_http_streams "
+	eventStreams  = "lockd_http_event_streams "
 )
 
 // responses returns the series that counts a route's responses with a status.

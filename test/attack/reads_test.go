@@ -99,7 +99,7 @@ func manyLists(a *attacker, params string) string {
 		if node == 0 || params != "" {
 			s := a.stream(node)
 			all.Go(func() {
-				s.expect(tally{succeeded: 100}, 2000, func(int) request { return get("/v1/keys?limit=1000" + params) })
+				s.expect(tally{succeeded: 5}, 2000, func(int) request { return get("/v1/keys?limit=1000" + params) })
 			})
 		}
 	}

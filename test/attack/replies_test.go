@@ -46,10 +46,14 @@ func storedGrants(a *attacker) string {
 	for range sessions {
 		ids = append(ids, a.session("10m"))
 	}
-	a.stream(0).must(succeeded, sessions*answers, func(i int) request {
+	got := a.stream(0).send(sessions*answers, func(i int) request {
 		return post("/v1/locks/acquire", `{"run_id":"attacker-%d","session":%q,"seq":%d,"refs":[%s]}`,
 			i%sessions, ids[i%sessions], i/sessions+1, strings.ReplaceAll(namesOf(64, "exclusive"), "crowd", fmt.Sprint(i%sessions)))
 	})
+	// The cluster may refuse the later commands to protect its memory.
+	stored := max(got[succeeded], 10_000)
+	a.expect("the acquires", got, tally{succeeded: stored, overloaded: sessions*answers - stored})
+	a.awaitRise(0, stored, storedAnswers)
 	return ""
 }
 
@@ -62,6 +66,7 @@ func longHistories(a *attacker) string {
 				session, strings.Repeat("k", 500), i, strings.Repeat("r", 500))
 		})
 		a.must(http.StatusOK, 0, request{http.MethodDelete, "/v1/sessions/" + session, ""})
+		a.awaitGone(0, holds) // else the next round would meet holds that have not ended yet
 	}
 	return ""
 }

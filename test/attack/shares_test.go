@@ -88,8 +88,11 @@ func movedHolds(a *attacker) string {
 }
 
 func commonExpiry(a *attacker) string {
-	const ttl = 20 * time.Second // it must outlast the preparations
-	a.stream(0).must(succeeded, 50_000, func(i int) request {
+	// The TTL must outlast the preparations, on a machine of any speed.
+	s, began := a.stream(0), time.Now()
+	s.must(notHeld, 10_000, func(int) request { return post("/v1/keys/release", `{"run_id":"r","key":"k"}`) })
+	ttl := (8*time.Second + 30*time.Since(began)).Round(time.Second)
+	s.must(succeeded, 50_000, func(i int) request {
 		return post("/v1/keys/acquire", `{"run_id":"run-%d","key":"key-%[1]d","ttl":%q}`, i, ttl)
 	})
 	a.must(http.StatusOK, 0, post("/v1/leader/transfer", `{}`))

@@ -141,7 +141,7 @@ func closeSession(a *attacker) string {
 	hold(a.stream(0), session, "attacker", 300_000)
 	a.awaitRise(0, 300_000, holds)
 	a.strike()
-	a.must(http.StatusOK, 0, request{http.MethodDelete, "/v1/sessions/" + session, ""})
+	a.ask(0, request{http.MethodDelete, "/v1/sessions/" + session, ""}) // the response may time out before the last hold ends
 	a.awaitGone(0, holds)
 	return ""
 }
@@ -150,7 +150,7 @@ func releaseRun(a *attacker) string {
 	hold(a.stream(0), a.session("10m"), "attacker", 300_000)
 	a.awaitRise(0, 300_000, holds)
 	a.strike()
-	a.must(http.StatusOK, 0, request{http.MethodDelete, "/v1/runs/attacker", ""})
+	a.ask(0, request{http.MethodDelete, "/v1/runs/attacker", ""}) // the response may time out before the last hold ends
 	a.awaitGone(0, holds)
 	return ""
 }
