@@ -111,7 +111,9 @@ func (a *attacker) session(ttl string) string {
 
 // dialAddr opens a plain TCP connection. It returns nil if that fails. The connection ends with ctx.
 func (a *attacker) dialAddr(addr string) *net.TCPConn {
-	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(attackerAddr)}, Timeout: dialTime, Control: spareTheKernel}
+	dialer := net.Dialer{
+		LocalAddr: &net.TCPAddr{IP: net.ParseIP(attackerAddr)}, Timeout: dialTime, Control: spareTheKernel,
+	}
 	conn, err := dialer.DialContext(a.ctx, "tcp", addr)
 	if err != nil {
 		return nil

@@ -1,6 +1,7 @@
 package attack
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -28,6 +29,12 @@ func (p *proof) check(passed bool, format string, args ...any) {
 	if !passed {
 		p.failed = append(p.failed, fmt.Sprintf(format, args...))
 	}
+}
+
+func (p *proof) hasFailed() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.failed) > 0
 }
 
 // missing returns the first check that failed, which explains the later ones. It returns "" if there
@@ -87,7 +94,7 @@ func (p *proof) expect(what string, got, want tally) {
 // busy machine only takes longer.
 func (a *attacker) await(what string, want int, measure func() int) {
 	best, rose := measure(), time.Now()
-	for best < want && time.Since(rose) < proofTime && wait(a.ctx, proofPoll) {
+	for best < want && !a.hasFailed() && time.Since(rose) < proofTime && wait(a.ctx, proofPoll) {
 		if got := measure(); got > best {
 			best, rose = got, time.Now()
 		}
@@ -125,21 +132,22 @@ func responses(route string, status int) string {
 // refusals returns the series that counts a node's refusals with a code.
 func refusals(code outcome) string { return fmt.Sprintf("lockd_refusals_total{code=%q}", code) }
 
-// metrics returns a node's metrics, or "" if the attack ends first. It asks as an ordinary client,
-// because the attacker has used up its share.
+// metrics returns a node's metrics. It asks as an ordinary client, because the attacker has used up
+// its share. It returns "" if the node does not respond in time, or a check has already failed.
 func (a *attacker) metrics(node int) string {
 	client := newHTTP(ordinaryAddr)
 	defer client.CloseIdleConnections()
-	for end := time.Now().Add(proofTime); time.Now().Before(end); {
-		status, text := send(a.ctx, client, http.MethodGet, a.nodes[node].URL+"/metrics", "")
+	ctx, cancel := context.WithTimeout(a.ctx, proofTime)
+	defer cancel()
+	for !a.hasFailed() {
+		status, text := send(ctx, client, http.MethodGet, a.nodes[node].URL+"/metrics", "")
 		if status == http.StatusOK {
 			return string(text)
 		}
-		if !wait(a.ctx, proofPoll) {
-			break
+		if !wait(ctx, proofPoll) {
+			a.check(false, "%s does not report its metrics", a.nodes[node].Name)
 		}
 	}
-	a.check(false, "%s does not report its metrics", a.nodes[node].Name)
 	return ""
 }
 

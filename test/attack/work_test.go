@@ -141,7 +141,8 @@ func closeSession(a *attacker) string {
 	hold(a.stream(0), session, "attacker", 300_000)
 	a.awaitRise(0, 300_000, holds)
 	a.strike()
-	a.ask(0, request{http.MethodDelete, "/v1/sessions/" + session, ""}) // the response may time out before the last hold ends
+	// The response may time out before the last hold ends.
+	a.ask(0, request{http.MethodDelete, "/v1/sessions/" + session, ""})
 	a.awaitGone(0, holds)
 	return ""
 }
