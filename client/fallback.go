@@ -29,12 +29,20 @@ func (c *Client) dropContradictedLimit(r *lockRequest) {
 	r.limit = 0
 }
 
-// dropRefusedLimit removes the limit from a request that failed with err, if the limit may be the
-// cause, and reports whether it has. Version 0.1.0 and level 1 have no code of their own for that, so
-// only the answer to the next attempt shows it. The client does not remember the refusal, because the
+// isTooOldFor reports whether err is the refusal of a node or a cluster that does not support field yet.
+func isTooOldFor(err error, field string) bool {
+	refusal, ok := errors.AsType[*Error](err)
+	return ok && tooold.Lacks(&refusal.Problem, field)
+}
+
+// dropRefusedLimit removes the limit from a request that failed with err, if the cluster has no limits
+// on references, and reports whether it has. The client does not remember the refusal, because the
 // upgrade may finish at any time.
 func (r *lockRequest) dropRefusedLimit(err error) bool {
-	if r.isKey || r.limit == 0 || r.attributes != (api.Attributes{}) || !errors.Is(err, ErrInvalidRequest) {
+	if r.isKey || r.limit == 0 || r.attributes != (api.Attributes{}) {
+		return false
+	}
+	if refusal, ok := errors.AsType[*Error](err); !ok || !tooold.LacksLimits(&refusal.Problem) {
 		return false
 	}
 	r.limit, r.limitRefused = 0, r.limit > 1 // a limit of 1 loses nothing
@@ -44,8 +52,7 @@ func (r *lockRequest) dropRefusedLimit(err error) bool {
 // dropRefusedOuter removes the outer run from a request that failed with err, if the cluster is too old for it, and
 // reports whether it has. Such a cluster has no freezes, and the request only loses its place ahead of others.
 func (r *lockRequest) dropRefusedOuter(err error) bool {
-	refusal, ok := errors.AsType[*Error](err)
-	if !ok || r.outer == "" || !tooold.Lacks(&refusal.Problem, "outer_run_id") {
+	if r.outer == "" || !isTooOldFor(err, "outer_run_id") {
 		return false
 	}
 	r.outer = ""

@@ -134,11 +134,11 @@ func (s *session) sendRelease(ctx context.Context, holds []*hold, failed api.Fai
 		}
 	}
 	err := s.undo(ctx, first.name.run, path, body)
-	if failed.Unfinished && errors.Is(err, ErrInvalidRequest) { // the cluster is below level 4
+	if failed.Unfinished && isTooOldFor(err, "unfinished") {
 		failed.Unfinished = false
 		err = s.undo(ctx, first.name.run, path, body)
 	}
-	if failed.Failure != "" && errors.Is(err, ErrInvalidRequest) { // the cluster is below level 3
+	if failed.Failure != "" && isTooOldFor(err, "failure") {
 		failed = api.Failed{}
 		err = s.undo(ctx, first.name.run, path, body)
 	}

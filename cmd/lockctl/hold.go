@@ -181,7 +181,7 @@ func (a *app) outlastJob(ctx context.Context, r *request, ask api.LockAcquire) (
 	ask.Extend, ask.Wait = true, 0
 	got, err := r.cluster.LockAcquire(ctx, ask)
 	switch {
-	case errors.Is(err, client.ErrInvalidRequest):
+	case isTooOldFor(err, "extend"):
 		return nil, exit.With(exit.Refused, fmt.Errorf("run %s holds this only until its job ends, and the cluster is too "+
 			"old to make it stay; upgrade all nodes, then run `lockctl upgrade finish`", ask.RunID))
 	case err != nil:

@@ -36,6 +36,10 @@ func wordInDetail(p *api.Problem, before, after string) string {
 	return word
 }
 
+// LacksLimits reports whether the node or the cluster has refused an acquire of references because it is too old
+// for limit. Version 0.2.0 does not name the field, so the acquire must have no other field of level 2.
+func LacksLimits(p *api.Problem) bool { return Lacks(p, "limit") || FieldAboveLevel(p) == "it" }
+
 // LacksLongWaits reports whether the node or the cluster has refused a wait because it allows only 24 hours.
 func LacksLongWaits(p *api.Problem) bool {
 	return FieldAboveLevel(p) == "wait" ||

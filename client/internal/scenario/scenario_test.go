@@ -64,6 +64,21 @@ type world struct {
 	guards, live map[string]*client.Guard
 	// events are what has happened during the current step.
 	events []string
+	// log is what all clients have logged.
+	log string
+}
+
+func (w *world) Write(line []byte) (int, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.log += string(line)
+	return len(line), nil
+}
+
+func (w *world) hasLogged(text string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return strings.Contains(w.log, text)
 }
 
 func newWorld(t *testing.T) *world {
@@ -132,7 +147,7 @@ func (w *world) client(name string) (*client.Client, *link) {
 	l := newLink(w.t, node)
 	c, err := client.New(client.Config{
 		Addrs: []string{"http://" + address}, DialContext: l.dial, PlainHTTP: true, TTL: time.Hour,
-		Logger: slog.New(slog.DiscardHandler),
+		Logger: slog.New(slog.NewTextHandler(w, nil)),
 	})
 	check(w.t, err)
 	useVirtualClock(c)
