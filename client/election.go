@@ -53,9 +53,10 @@ func (c *Client) serveTerm(
 	defer func() {
 		cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
 		defer cancel()
+		wasBegun := guard.state.releaseBegun.Load()
 		_ = release(cleanup) // it continues in the background
 		if errors.Is(guard.Err(), ErrClosed) {
-			c.awaitClosed(cleanup) // the program may exit next
+			c.awaitRelease(cleanup, guard, wasBegun)
 		}
 	}()
 	if ctx.Err() != nil {
@@ -70,6 +71,8 @@ func (c *Client) serveTerm(
 	err = lead(term, guard)
 	if err == nil && ctx.Err() == nil {
 		release = guard.Release
+	} else if err == nil {
+		guard.warnOfLostSuccess(ctx)
 	}
 	if cause := guard.Err(); errors.Is(cause, ErrClosed) {
 		return false, cause

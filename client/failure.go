@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -45,6 +46,27 @@ func (g *Guard) Abandon(ctx context.Context) error { return g.release(ctx, unfin
 
 // unfinished is the outcome of a hold until a guard reports another.
 var unfinished = api.Failed{Unfinished: true}
+
+// warnOfLostSuccess is called before a release that reports no success only because ctx is done. A cancellation is
+// how programs stop their work, so it gets a warning only with UntilSuccess.
+func (g *Guard) warnOfLostSuccess(ctx context.Context) {
+	isLate := errors.Is(ctx.Err(), context.DeadlineExceeded)
+	if g.Err() != nil || !g.state.isJob() || !isLate && !g.state.untilSuccess {
+		return
+	}
+	text := "lockd: no success is recorded, because the context was done before the work ended; the job may run again"
+	if isLate {
+		text += ". To limit only the wait for the lock, use client.Wait instead of a deadline"
+	}
+	g.state.s.c.config.Logger.Warn(text, "names", g.state.names(), "run", g.state.run, "cause", context.Cause(ctx))
+}
+
+// isJob reports whether the guard's release can be a success (rule 29).
+func (g *guardState) isJob() bool {
+	g.s.mu.Lock()
+	defer g.s.mu.Unlock()
+	return len(g.slots) > 0 || slices.ContainsFunc(g.needs, func(need strength) bool { return need.exclusive })
+}
 
 // isPlainRetry reports whether the guard follows a failure of its own run, without UntilSuccess. Programs written
 // for version 0.3.0 rely on its Release to lift that failure, whatever the context.

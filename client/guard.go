@@ -235,7 +235,11 @@ func (g *Guard) Lease() time.Duration { return g.state.s.leaseLeft() + g.state.s
 // Release reports a success (rule 29), unless the lock was lost or ctx is already done. A deferred
 // Release cannot see an error or a panic: where the outcome matters, use WithLock, or Fail and Abandon.
 func (g *Guard) Release(ctx context.Context) error {
-	return g.release(ctx, api.Failed{Unfinished: ctx.Err() != nil && !g.state.isPlainRetry()})
+	isUnfinished := ctx.Err() != nil && !g.state.isPlainRetry()
+	if isUnfinished {
+		g.warnOfLostSuccess(ctx)
+	}
+	return g.release(ctx, api.Failed{Unfinished: isUnfinished})
 }
 
 func (g *Guard) release(ctx context.Context, failed api.Failed) error {

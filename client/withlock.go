@@ -14,7 +14,8 @@ var errGoexit = errors.New("the goroutine exited before the work was done")
 
 // WithLock locks ref like Lock, calls work, and releases the lock with the outcome of work (rule 29). An error or a
 // panic is a failure. Its text reaches the history and the next holder, so it must contain no secret. Returning nil is
-// a success, unless the context of work is done by then.
+// a success, unless the context of work is done by then. WithLock then still returns nil, and logs a warning if ctx has
+// passed its deadline or the call has UntilSuccess. So limit the wait with Wait, and not with a deadline of ctx.
 //
 // That context is done when ctx is, when the lock is lost and when the client is closed; work must then return soon.
 // Close leaves the lock held until it has.
@@ -41,7 +42,13 @@ func (c *Client) WithLock(
 		if panicked != nil {
 			cause = fmt.Errorf("panic: %v", panicked)
 		}
-		if released := c.leaveBlock(ctx, guard, cause); released != nil && !errors.Is(err, released) {
+		outcome := api.Failed{Unfinished: ctx.Err() != nil}
+		if cause != nil {
+			outcome = failureOf(ctx, cause)
+		} else if outcome.Unfinished && err == nil {
+			guard.warnOfLostSuccess(ctx)
+		}
+		if released := c.leaveBlock(ctx, guard, outcome); released != nil && !errors.Is(err, released) {
 			err = errors.Join(err, released)
 		}
 		if panicked != nil {
@@ -60,15 +67,12 @@ func (c *Client) WithLock(
 
 // leaveBlock releases the guard of WithLock. It waits for the cluster even if ctx is done, for requestTimeout, because
 // the program may exit next.
-func (c *Client) leaveBlock(ctx context.Context, guard *Guard, cause error) error {
+func (c *Client) leaveBlock(ctx context.Context, guard *Guard, outcome api.Failed) error {
 	cleanup, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() { time.AfterFunc(requestTimeout, cancel) })
 	defer stop()
-	outcome := api.Failed{Unfinished: ctx.Err() != nil}
-	if cause != nil {
-		outcome = failureOf(ctx, cause)
-	}
+	wasBegun := guard.state.releaseBegun.Load()
 	err := guard.release(cleanup, outcome)
 	if !errors.Is(err, ErrClosed) {
 		c.blocks.Done()
@@ -76,18 +80,31 @@ func (c *Client) leaveBlock(ctx context.Context, guard *Guard, cause error) erro
 	}
 	closing, cancel := context.WithTimeout(cleanup, requestTimeout)
 	defer cancel()
-	if cause != nil {
-		guard.state.failAfterClose(closing, outcome)
+	hasFailed := outcome.Failure != ""
+	if hasFailed { // closing the session would not keep a lock with KeepOnFailure
+		guard.state.releaseAfterClose(closing, outcome)
 	}
 	c.blocks.Done()
-	c.awaitClosed(closing)
+	c.awaitRelease(closing, guard, wasBegun || hasFailed)
 	return err
 }
 
-// failAfterClose reports a failure although the client is closed. Closing the session alone would not keep a lock with
-// KeepOnFailure. The tokens make the release safe to repeat.
-func (g *guardState) failAfterClose(ctx context.Context, outcome api.Failed) {
+// awaitRelease waits until the lock of a block that has ended after Close is released, because the program may exit
+// next. isReported says that the cluster may have an outcome already, which another release could undo.
+func (c *Client) awaitRelease(ctx context.Context, guard *Guard, isReported bool) {
+	switch {
+	case c.blocks.IsIdle():
+		c.awaitClosed(ctx)
+	case !isReported: // Close waits for another block, which may be the caller of this one
+		guard.state.releaseAfterClose(ctx, unfinished)
+	}
+}
+
+// releaseAfterClose releases the lock as unfinished although the client is closed. The tokens make the release safe
+// to repeat. If it fails, closing the session releases the lock.
+func (g *guardState) releaseAfterClose(ctx context.Context, outcome api.Failed) {
 	ask := api.LockRelease{RunID: g.run, Session: g.s.id, Failed: outcome}
+	ask.Unfinished = true
 	g.s.mu.Lock()
 	for _, h := range g.holds {
 		if h.guards == 0 {
@@ -98,13 +115,15 @@ func (g *guardState) failAfterClose(ctx context.Context, outcome api.Failed) {
 	if len(ask.Refs) == 0 {
 		return
 	}
-	for _, ask.Unfinished = range []bool{true, false} { // a cluster below level 4 refuses the first
+	send := func() error {
 		r, err := newPost("/v1/locks/release", &ask)
 		if err == nil {
 			_, err = g.s.c.doAfterClose(ctx, r)
 		}
-		if !errors.Is(err, ErrInvalidRequest) {
-			return
-		}
+		return err
+	}
+	if err := send(); isTooOldFor(err, "unfinished") && ask.Failure != "" {
+		ask.Unfinished = false
+		_ = send()
 	}
 }

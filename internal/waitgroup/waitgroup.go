@@ -52,6 +52,13 @@ func (g *Group) Done() {
 	}
 }
 
+// IsIdle reports whether no call is in progress.
+func (g *Group) IsIdle() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.count == 0
+}
+
 // Close makes every further Add return false. It may be called more than once.
 func (g *Group) Close() {
 	g.mu.Lock()

@@ -54,3 +54,72 @@ func TestTheNextLeaderStartsWhenTheLeaderOfAClosedClientHasStopped(t *testing.T)
 		})
 	}
 }
+
+func TestCloseReturnsWhenNestedBlocksHaveReleasedTheirLocks(t *testing.T) {
+	for _, outer := range []string{"WithLock", "Campaign"} {
+		for _, inner := range []string{"WithLock", "Campaign"} {
+			t.Run(outer+"/"+inner, func(t *testing.T) {
+				testenv.Bubble(t, func(t *testing.T) {
+					w := newWorld(t)
+					defer w.close()
+					own, _ := w.client("A")
+					var blocks sync.WaitGroup
+					defer blocks.Wait()
+					blocks.Go(func() {
+						err := waysToWork[outer](own, t.Context(), "a", func(ctx context.Context, _ *client.Guard) error {
+							return waysToWork[inner](own, ctx, "b", workUntilDone)
+						})
+						if !errors.Is(err, client.ErrClosed) {
+							t.Errorf("the outer block returned %v", err)
+						}
+					})
+					settle()
+					check(t, own.Close(t.Context()))
+					if a, b := w.read("a").Holders, w.read("b").Holders; len(a)+len(b) > 0 {
+						t.Errorf("after Close, a is held by %v, and b by %v", a, b)
+					}
+				})
+			})
+		}
+	}
+}
+
+// The program may exit when one block returns, although another one is still stopping.
+func TestABlockOfAClosedClientReleasesItsLockWhileAnotherStillWorks(t *testing.T) {
+	for result, want := range map[error]string{
+		nil: "succeeded false, failures 0", errWork: "succeeded false, failures 0, kept: disk full",
+	} {
+		testenv.Bubble(t, func(t *testing.T) {
+			w := newWorld(t)
+			defer w.close()
+			own, _ := w.client("A")
+			other, _ := w.client("B")
+			_, err := other.ResourceSet(t.Context(), "a", nil)
+			check(t, err)
+			var background sync.WaitGroup
+			defer background.Wait()
+			background.Go(func() {
+				_ = own.WithLock(t.Context(), "b", func(context.Context, *client.Guard) error {
+					time.Sleep(30 * time.Second)
+					return nil
+				})
+			})
+			settle()
+			_ = own.WithLock(t.Context(), "a", func(ctx context.Context, guard *client.Guard) error {
+				background.Go(func() { check(t, own.Close(t.Context())) })
+				return errors.Join(workUntilDone(ctx, guard), result)
+			}, client.KeepOnFailure(time.Hour))
+			if got := recordOf(t, other); got != want {
+				t.Errorf("got %q, want %q", got, want)
+			}
+			if len(w.read("b").Holders) != 1 {
+				t.Error("the block that still works has lost its lock")
+			}
+		})
+	}
+}
+
+func workUntilDone(ctx context.Context, _ *client.Guard) error {
+	<-ctx.Done()
+	return nil
+}

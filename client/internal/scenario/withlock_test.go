@@ -96,6 +96,62 @@ func TestWithLockRecordsWhatItsFunctionDid(t *testing.T) {
 	}
 }
 
+func TestWorkThatOutlastsItsContextIsWarnedOfALostSuccess(t *testing.T) {
+	hourly := []client.Option{client.MinHold(time.Hour), client.UntilSuccess()}
+	for name, c := range map[string]struct {
+		options []client.Option
+		// takes is how long the work takes. The context has a deadline of a minute.
+		takes       time.Duration
+		isCancelled bool
+		wantWarning bool
+	}{
+		"in time":                     {hourly, time.Second, false, false},
+		"late":                        {nil, 2 * time.Minute, false, true},
+		"late with a limit":           {[]client.Option{client.Limit(2)}, 2 * time.Minute, false, true},
+		"late with UntilSuccess":      {hourly, 2 * time.Minute, false, true},
+		"a late reader":               {[]client.Option{client.Shared()}, 2 * time.Minute, false, false},
+		"cancelled":                   {nil, time.Second, true, false},
+		"cancelled with UntilSuccess": {hourly, time.Second, true, true},
+	} {
+		for way, run := range waysToWork {
+			t.Run(name+"/"+way, func(t *testing.T) {
+				testenv.Bubble(t, func(t *testing.T) {
+					w := newWorld(t)
+					defer w.close()
+					own, _ := w.client("A")
+					ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+					defer cancel()
+					check(t, run(own, ctx, "a", func(context.Context, *client.Guard) error {
+						time.Sleep(c.takes)
+						if c.isCancelled {
+							cancel()
+						}
+						return nil
+					}, c.options...))
+					if got := w.hasLogged("no success is recorded"); got != c.wantWarning {
+						t.Errorf("warned: %v, want %v", got, c.wantWarning)
+					}
+				})
+			})
+		}
+	}
+}
+
+type work = func(context.Context, *client.Guard) error
+
+var waysToWork = map[string]func(*client.Client, context.Context, string, work, ...client.Option) error{
+	"WithLock": (*client.Client).WithLock,
+	"Campaign": (*client.Client).Campaign,
+	"Release": func(c *client.Client, ctx context.Context, ref string, do work, options ...client.Option) error {
+		guard, err := c.Lock(ctx, ref, options...)
+		if err != nil {
+			return err
+		}
+		defer guard.Release(ctx) // with a context that is done, it continues in the background
+		return do(ctx, guard)
+	},
+}
+
 func recordOf(t *testing.T, c *client.Client) string {
 	list, err := c.ResourceList(t.Context(), "a", nil)
 	check(t, err)
