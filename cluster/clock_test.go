@@ -113,6 +113,18 @@ func (c clockCluster) wantEnd(end time.Time, offset time.Duration) {
 	}
 }
 
+// wantEndAfterRestartedTimers checks that three protections last until end, and at most protectionTime from now.
+func (c clockCluster) wantEndAfterRestartedTimers(end time.Time) {
+	c.t.Helper()
+	latest := time.Now().Add(protectionTime)
+	time.Sleep(time.Until(end) - time.Second)
+	before := c.ends()
+	time.Sleep(time.Until(latest) + time.Second)
+	if after := c.ends(); len(before) != 3 || len(after) != 0 {
+		c.t.Fatalf("%d protections just before their end, and %d after their full length", len(before), len(after))
+	}
+}
+
 // wantClocks checks that the cluster's clock is off by offset on each running node.
 func (c clockCluster) wantClocks(offset time.Duration) {
 	c.t.Helper()
@@ -159,7 +171,9 @@ func TestOneWrongClockChangesNoProtection(t *testing.T) {
 	}
 }
 
+// The dates move forward with the clock, but never back.
 func TestProtectionsKeepTheirTimeWhenAllClocksStep(t *testing.T) {
+	forgetsTimers := map[string]bool{"a crash just after the step": true, "all restart": true}
 	for name, disturb := range map[string]func(clockCluster){
 		"hand-overs at once": func(c clockCluster) { c.handOver(n1, n2, n3) },
 		"a crash at once":    clockCluster.crashLeader,
@@ -180,7 +194,11 @@ func TestProtectionsKeepTheirTimeWhenAllClocksStep(t *testing.T) {
 			end := c.protect("a", protectionTime)
 			c.setClocks(wrong, c.members...)
 			disturb(c)
-			c.wantEnd(end, wrong)
+			if wrong < 0 && forgetsTimers[name] {
+				c.wantEndAfterRestartedTimers(end)
+			} else {
+				c.wantEnd(end, max(wrong, 0))
+			}
 		})
 	}
 }
@@ -201,7 +219,7 @@ func TestAStepWithoutAVoterGoesNoFurtherThanTheMedianCanBe(t *testing.T) {
 			end := c.protect("a", protectionTime)
 			c.setClocks(test.leader*wrong, n1)
 			c.setClocks(test.follower*wrong, n2)
-			c.wantEnd(end, test.want*wrong)
+			c.wantEnd(end, max(test.want*wrong, 0))
 			c.wantClocks(test.want * wrong)
 		})
 	}
@@ -221,13 +239,34 @@ func TestNodesBootBehindAndAreCorrected(t *testing.T) {
 	})
 }
 
+func TestProtectionsOutliveClocksThatGoBackAndARestartWithTheRightTime(t *testing.T) {
+	withWrongClocks(t, "back by", 3, func(c clockCluster, wrong time.Duration) {
+		end := c.protect("a", protectionTime)
+		c.setClocks(-wrong.Abs(), c.members...)
+		time.Sleep(5 * time.Second)
+		c.wantClocks(-wrong.Abs())
+		c.reboot(map[string]time.Duration{n1: 0, n2: 0, n3: 0})
+		c.wantEnd(end, 0)
+	})
+}
+
+func TestNodesBootAheadAndAreCorrected(t *testing.T) {
+	withWrongClocks(t, "ahead", 3, func(c clockCluster, _ time.Duration) {
+		const ahead = 20 * time.Second
+		end := c.protect("a", protectionTime)
+		c.reboot(map[string]time.Duration{n1: ahead, n2: ahead, n3: ahead})
+		c.setClocks(0, c.members...)
+		c.wantEnd(end, 0)
+	})
+}
+
 func TestAStepLongAfterTheStartShortensNothing(t *testing.T) {
 	withWrongClocks(t, "one node", 1, func(c clockCluster, wrong time.Duration) {
 		end := c.protect("a", 17*time.Minute)
 		c.reboot(map[string]time.Duration{n1: 0})
 		time.Sleep(16 * time.Minute)
 		c.setClocks(wrong, n1)
-		c.wantEnd(end, wrong)
+		c.wantEnd(end, max(wrong, 0))
 	})
 }
 

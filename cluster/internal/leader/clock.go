@@ -120,14 +120,19 @@ func (t *Term) watchClocks() {
 }
 
 // stepClock sets the cluster's clock. Below gate.StepClockLevel the stored ends cannot move with it, and only the
-// timers stay right.
+// timers stay right. A backward step moves no stored end either: if the step is the mistake, and all nodes restart
+// with the right time, such an end would be in the past.
 func (t *Term) stepClock(by time.Duration) {
 	clock := t.env.ClusterClock
 	step := &gate.StepClock{By: gate.Wall(by.Milliseconds()), Inherited: clock.Read().Inherited}
+	logged := *step
+	if by < 0 {
+		logged.Inherited = gate.MaxToken - 1
+	}
 	before, _ := t.replica.View()
 	if t.replica.Level() < gate.StepClockLevel {
 		clock.Change(func(r *env.ClockReading) { r.Steady = r.Steady.Add(by) })
-	} else if err := t.replica.CommitStep(step); err != nil {
+	} else if err := t.replica.CommitStep(&logged); err != nil {
 		t.env.Logger.Warn("the cluster's clock was not set", "term", t.number, "error", err)
 		return
 	}
