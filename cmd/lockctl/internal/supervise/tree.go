@@ -11,6 +11,8 @@ import (
 type tree struct {
 	// command is the command's pid, or 0 once it has exited.
 	command int
+	// first is the pid that the command had. A group that it has created for itself, as timeout(1) does, has that id.
+	first int
 	// group is the command's process group if it has one of its own, and else 0.
 	group int
 	// listed has the pids of the last list. Without adoption, nothing else links an orphan to the job.
@@ -22,7 +24,7 @@ type tree struct {
 }
 
 func newTree(command, group int) *tree {
-	return &tree{command: command, group: group, hidden: newHiddenProcesses(command)}
+	return &tree{command: command, first: command, group: group, hidden: newHiddenProcesses(command)}
 }
 
 // track must be called about once in a second.

@@ -62,10 +62,17 @@ func (s *supervisor) verdict() event {
 		return jobCancelled
 	case s.Policy.WaitAll:
 		return restIsWork
-	case stepGotTERM:
+	case stepGotTERM && s.leftWorker(): // 143 alone may come from "kill $!; wait $!"
 		return jobCancelled
 	}
 	return restMayStay
+}
+
+// leftWorker reports whether the command has left a process in its own process group. A daemon leaves that group.
+func (s *supervisor) leftWorker() bool {
+	all := s.tree.list()
+	inherited := s.commandGroup(all)
+	return slices.ContainsFunc(all, func(p process) bool { return p.group == inherited || p.group == s.tree.first })
 }
 
 // leftInterruptedWork reports whether a process that was running at an INT or QUIT has outlived the command.
