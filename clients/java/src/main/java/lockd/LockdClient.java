@@ -241,8 +241,8 @@ public final class LockdClient implements AutoCloseable {
      * interrupt, for up to {@link Builder#closeTimeout}. Inside {@link #withLock} or {@link #campaign}, the caller's
      * own lock stays until its function returns. If no node works on a release for 5 s, the lock is left to expire.
      *
-     * <p>It does not wait for a thread that only fetched a lock: one that never called {@link HeldLock#token} or
-     * {@link HeldLock#check}, if the caller was the last to do so.
+     * <p>It does not wait for a thread that only fetched a lock: one that is waiting for its next task, if the
+     * caller has called {@link HeldLock#token} or {@link HeldLock#check}, and no other thread has used the lock.
      */
     @Override
     public void close() {

@@ -1,6 +1,10 @@
 package lockd;
 
-import java.util.Arrays;
+import java.util.concurrent.ForkJoinPool;
+import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.Condition;
+import java.util.concurrent.locks.LockSupport;
 
 /** What the client knows of the threads that work under a lock. */
 final class Users {
@@ -10,6 +14,9 @@ final class Users {
     private volatile Thread latest;
     /** The thread whose function the client runs under the lock. The client releases the lock when that returns. */
     private volatile Thread scope;
+    /** The first thread that used the lock. Acquiring it, or being the first to read its future, is not a use. */
+    private final AtomicReference<Thread> firstUser = new AtomicReference<>();
+    private volatile boolean hasSeveralUsers;
     private volatile boolean isPassedOn;
     private volatile boolean isUsed;
 
@@ -25,6 +32,8 @@ final class Users {
     void noteReader() {
         if (owner == null) {
             owner = Thread.currentThread();
+        } else if (owner != Thread.currentThread()) {
+            noteUse();
         }
         latest = Thread.currentThread();
         isUsed = true;
@@ -32,8 +41,8 @@ final class Users {
 
     /** Records that the current thread works under the lock. */
     void noteCheck() {
+        noteUse();
         latest = Thread.currentThread();
-        isUsed = true;
     }
 
     /** Records that the current thread has waited for a stage, so that the work of that stage is over. */
@@ -41,8 +50,12 @@ final class Users {
         latest = Thread.currentThread();
     }
 
-    /** Records that the program has the lock object. */
+    /** Records that the current thread has the lock object. */
     void noteUse() {
+        firstUser.compareAndSet(null, Thread.currentThread());
+        if (firstUser.get() != Thread.currentThread()) {
+            hasSeveralUsers = true;
+        }
         isUsed = true;
     }
 
@@ -71,15 +84,31 @@ final class Users {
     /** Reports whether a thread other than the current one may work under the lock. */
     boolean mayWorkElsewhere() {
         boolean isWithStage = isPassedOn && latest != Thread.currentThread();
-        return isWithStage || isBusyElsewhere(owner) || isBusyElsewhere(latest) || isBusyElsewhere(scope);
+        boolean isWithOwner = isOther(owner) && !hasOwnerOnlyFetched();
+        return isWithStage || isWithOwner || isOther(latest) || isOther(scope);
     }
 
-    /** The idle thread of a pool counts as finished: it has none of the program's methods on its stack. */
-    private static boolean isBusyElsewhere(Thread thread) {
-        if (thread == null || thread == Thread.currentThread() || !thread.isAlive()) {
+    /**
+     * Reports whether the current thread is the only one that has used the lock. An owner can work without ever using
+     * it, so the owner must also be waiting for a task.
+     */
+    private boolean hasOwnerOnlyFetched() {
+        Thread current = Thread.currentThread();
+        boolean isOnlyUser = latest == current && firstUser.get() == current && !hasSeveralUsers;
+        return isOnlyUser && isParkedAtQueue(owner);
+    }
+
+    /** False proves that a thread may be working. True alone proves nothing: it may have handed the work on. */
+    private static boolean isParkedAtQueue(Thread thread) {
+        if (thread.isInterrupted() || thread.getState() == Thread.State.RUNNABLE) {
             return false;
         }
-        StackTraceElement[] stack = thread.getStackTrace();
-        return stack.length == 0 || Arrays.stream(stack).anyMatch(frame -> !"java.base".equals(frame.getModuleName()));
+        Object blocker = LockSupport.getBlocker(thread);
+        boolean isCachedPool = blocker != null && blocker.getClass().getNestHost() == SynchronousQueue.class;
+        return blocker instanceof Condition || blocker instanceof ForkJoinPool || isCachedPool;
+    }
+
+    private static boolean isOther(Thread thread) {
+        return thread != null && thread != Thread.currentThread() && thread.isAlive();
     }
 }

@@ -1,15 +1,24 @@
 package lockd;
 
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTimeout;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.ForkJoinPool;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 
 class CloseTest extends WithNode {
@@ -84,11 +93,81 @@ class CloseTest extends WithNode {
         });
     }
 
-    @Test
-    void lockThatAPoolFetchedForTheClosingThreadIsReleasedAtOnce() throws Exception {
+    /** The thread of the pool is idle by the time the job works. */
+    private void assertCloseWaitsForAJob(Consumer<HeldLock> inPool, Consumer<HeldLock> inCloser) throws Exception {
         var pool = Executors.newSingleThreadExecutor();
         try {
-            pool.submit(() -> client.lock(ref)).get();
+            HeldLock lock = pool.submit(() -> {
+                HeldLock taken = client.lock(ref);
+                inPool.accept(taken);
+                return taken;
+            }).get();
+            assertCloseWaitsFor(() -> work(lock), () -> inCloser.accept(lock));
+        } finally {
+            pool.shutdown();
+        }
+    }
+
+    @Test
+    void lockStaysForAJobThatGotItsTokenFromAPool() throws Exception {
+        assertCloseWaitsForAJob(HeldLock::token, lock -> { });
+    }
+
+    @Test
+    void lockStaysForAJobAlthoughTheClosingThreadUsesItToo() throws Exception {
+        assertCloseWaitsForAJob(HeldLock::token, HeldLock::token);
+    }
+
+    @Test
+    void lockStaysForAJobThatNeverUsesIt() throws Exception {
+        assertCloseWaitsForAJob(lock -> { }, lock -> { });
+    }
+
+    @Test
+    void lockStaysForAJobThatUsedItBeforeTheClosingThread() throws Exception {
+        assertCloseWaitsForAJob(lock -> CompletableFuture.runAsync(lock::isHeld).join(), HeldLock::token);
+    }
+
+    @Test
+    void lockStaysForAConsumerThatWaitsLikeAnIdlePool() throws Exception {
+        var consumer = new CompletableFuture<Thread>();
+        assertCloseWaitsFor(() -> {
+            HeldLock lock = client.lock(ref);
+            working.complete(lock);
+            consumer.complete(Thread.currentThread());
+            assertThrows(InterruptedException.class, new LinkedBlockingQueue<>()::take);
+            return work(lock);
+        }, () -> {
+            working.join().token();
+            assertDoesNotThrow(() -> await(() -> consumer.get().getState() == Thread.State.WAITING));
+        });
+    }
+
+    @Test
+    void lockThatAPoolFetchedForTheClosingThreadIsReleasedAtOnce() throws Exception {
+        assertFetchedLocksAreReleasedAtOnce(Executors.newSingleThreadExecutor());
+    }
+
+    @Test
+    void lockThatACachedPoolFetchedIsReleasedAtOnce() throws Exception {
+        assertFetchedLocksAreReleasedAtOnce(new ThreadPoolExecutor(0, 2, 1, TimeUnit.HOURS, new SynchronousQueue<>()));
+    }
+
+    @Test
+    void lockThatAForkJoinPoolFetchedIsReleasedAtOnce() throws Exception {
+        var pool = new ForkJoinPool(1);
+        try {
+            CompletableFuture.supplyAsync(() -> assertDoesNotThrow(() -> client.lock(ref)), pool).get().token();
+            assertTimeout(Duration.ofSeconds(45), client::close); // the pool's idle thread exits after a minute
+        } finally {
+            pool.shutdown();
+        }
+        assertEquals("0 hold, 0 wait", state());
+    }
+
+    private void assertFetchedLocksAreReleasedAtOnce(ExecutorService pool) throws Exception {
+        try {
+            pool.submit(() -> client.lock(ref)).get().token();
             pool.submit(() -> client.lockAsync(List.of("fetched"), TRY).get()).get().check();
             client.close();
         } finally {
@@ -135,6 +214,31 @@ class CloseTest extends WithNode {
             return inside.complete(state());
         }));
         assertEquals("1 hold, 0 wait", inside.get());
+        assertEquals("0 hold, 0 wait", state());
+    }
+
+    @Test
+    void nestedBlocksKeepBothLocksFromAnotherThread() throws Exception {
+        assertCloseWaitsFor(() -> client.withLock(ref, TRY, outer -> {
+            assertThrows(LockLostException.class, () -> client.withLock(ref + "-inner", TRY, inner -> {
+                working.complete(outer);
+                return inner.lost().join();
+            }));
+            return mayFinish.join();
+        }));
+    }
+
+    @Test
+    void closeInsideNestedBlocksLeavesEachItsLock() throws Exception {
+        var between = new CompletableFuture<String>();
+        assertThrows(LockLostException.class, () -> client.withLock(ref, TRY, outer -> {
+            assertThrows(LockLostException.class, () -> client.withLock(ref + "-inner", TRY, inner -> {
+                client.close();
+                return null;
+            }));
+            return between.complete(state());
+        }));
+        assertEquals("1 hold, 0 wait", between.get());
         assertEquals("0 hold, 0 wait", state());
     }
 
