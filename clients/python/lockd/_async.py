@@ -104,6 +104,7 @@ class AsyncLock(_BaseLock):
                 await worker.clean_up_async(work)
             else:
                 worker.start(work)
+            self._warn_unless_recorded()
 
     if not TYPE_CHECKING:  # Python itself would raise the TypeError, but leave the lock held
 
@@ -204,6 +205,7 @@ class AsyncClient(_BaseClient[PendingLock]):
         self._is_closed = True
         for core in self._all_cores():
             await worker.clean_up_async(functools.partial(core.close, Crash()), is_last=True)
+            core.warn_of_held()
 
     async def __aenter__(self) -> AsyncClient:
         self._open_core()

@@ -152,6 +152,7 @@ class _BaseLock:
         self.labels, self.labels_of = claim.labels[min(self.slots)], claim.labels
         self.previous, self.previous_failure = claim.previous, claim.previous_failure
         self._core, self._claim = core, claim
+        self._why_no_success = ""  # set if the block was stopped without an error that the program would see
         self._block: dict[None, object] = {}  # the one block that this lock serves
         if "keep_on_failure" in claim.request.fields:
             claim.crash_watch = CrashWatch(claim.thread)
@@ -199,6 +200,9 @@ class _BaseLock:
         if error is None and not seems_cancelled:
             return SUCCESS
         outcome = outcome_of(error)
+        if outcome is CANCELLED and not self._claim.is_released:
+            cause = "a cancellation" if error is None else type(error).__name__
+            self._why_no_success = f"{cause} has stopped its block"
         return SUCCESS if outcome is CANCELLED and self._is_plain_retry() else outcome
 
     def _is_plain_retry(self) -> bool:
@@ -213,6 +217,19 @@ class _BaseLock:
         self._claim.why_not_held()  # notices a lease that ended before the release
         self._claim.begin_release(CANCELLED)
         return not (self._claim.ending and self._claim.ending.done())
+
+    def _warn_unless_recorded(self) -> None:
+        """Tells the program after a release if a job with until_success may run again."""
+        claim = self._claim
+        if "until_success" not in claim.request.fields:
+            return
+        names = ", ".join(claim.tokens)
+        is_unconfirmed = claim.ending and not claim.ending.done() and not claim.why_lost
+        if self._why_no_success:
+            worker.warn_caller("no success is recorded for %s, because %s", names, self._why_no_success)
+        elif claim.outcome is SUCCESS and is_unconfirmed:
+            worker.warn_caller("the cluster has not confirmed the success of %s; "
+                               "the release continues in the background, and the job may run again", names)
 
     def _raise_if_lost(self) -> None:
         if self._is_own and self._claim.why_lost:

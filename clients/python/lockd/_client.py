@@ -76,6 +76,7 @@ class Lock(_BaseLock):
                 worker.start(lambda: core.release(claim, has_failed))
             else:
                 worker.clean_up(lambda: core.release(claim, has_failed))
+                self._warn_unless_recorded()
 
     def _refuse(self, advice: str) -> NoReturn:
         if self._belongs_to(object()):
@@ -121,6 +122,7 @@ class Client(_BaseClient[Lock]):
         self._is_closed = True
         for core in self._all_cores():
             worker.clean_up(functools.partial(core.close, Crash(), calling_thread()), is_last=True)
+            core.warn_of_held(calling_thread())
 
     def __enter__(self) -> Client:
         self._open_core()

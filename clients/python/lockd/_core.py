@@ -1,4 +1,4 @@
-"""What Client and AsyncClient have in common. All of it runs in the worker's thread.
+"""What Client and AsyncClient have in common. All of it except `warn_of_held` runs in the worker's thread.
 
 A claim never shares a hold. If a run asks for a name that it already has or wants in this process, the
 new claim gets a session of its own. The cluster then moves the hold there, with a new token, and the
@@ -377,6 +377,12 @@ class Core:
             await asyncio.gather(*(self.await_cleanup(claim.ending) for claim in self._claims if claim.ending))
         else:
             await self.await_cleanup(self._closing)
+
+    def warn_of_held(self, blocked: threading.Thread | None = None) -> None:
+        """The caller of `close` runs this afterwards. The blocks of `blocked` are its own, so it knows of those."""
+        held = [claim for claim in self._claims.copy() if claim.thread is not blocked or claim.is_released]
+        if names := sorted(name for claim in held for name in claim.tokens):
+            worker.warn_caller("the client is closed, but these locks are still held: %.200s", ", ".join(names))
 
     def _begin_closing(self, crash: Crash) -> None:
         """Reports all locks as lost, and releases those without a running block."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from datetime import datetime
 from typing import Any, Mapping, NamedTuple
 
@@ -47,6 +48,17 @@ def is_too_old_for(field: str, problem: Mapping[str, Any]) -> bool:
     if problem.get("level"):
         return problem.get("field") == field
     return str(problem.get("detail")).startswith(f'field "{field}" is unknown')
+
+
+def is_below_level(level: int, problem: Mapping[str, Any]) -> bool:
+    """Reports whether the cluster is below `level`, for a request without newer fields.
+
+    A node that does not know one of its fields is that old, too.
+    """
+    detail = str(problem.get("detail"))
+    if actual := re.search(r"and the cluster is at level (\d+)", detail):
+        return int(actual[1]) < level
+    return bool(re.match(r'field "\w+" is unknown', detail))
 
 
 def lacks_long_waits(problem: Mapping[str, Any]) -> bool:

@@ -20,6 +20,7 @@ from ._loop import sleep
 from ._options import Request, Settings, duration
 from ._outcome import CANCELLED, Outcome
 from ._query import read_all
+from ._refusal import is_below_level
 from ._seqs import Seqs
 from ._worker import settle, warn, worker
 
@@ -403,12 +404,12 @@ class Session:
                                         is_cleanup=True))
                 return True
             except Error as error:
-                is_invalid = isinstance(error, Refused) and error.code == "invalid_request"
-                if is_invalid and body.pop("unfinished", False):
-                    continue  # the cluster is below level 4
-                if is_invalid and body.pop("failure", ""):
-                    continue  # the cluster is below level 3
-                if isinstance(error, Refused) and error.problem.get("status") in (400, 404, 409):
+                problem = error.problem if isinstance(error, Refused) else {}
+                if is_below_level(4, problem) and body.pop("unfinished", False):
+                    continue
+                if is_below_level(3, problem) and body.pop("failure", ""):
+                    continue
+                if problem.get("status") in (400, 404, 409):
                     return False
                 failure = error
             await sleep(CLOCK_TICK)

@@ -212,6 +212,11 @@ class Worker:
             with suppress(Unavailable):
                 await self.run_async(work, 0, math.inf, is_last)
 
+    def warn_caller(self, message: str, *values: object) -> None:
+        """Is `warn` in the calling thread, so that no exit overtakes it. A finalizer that cannot wait skips it."""
+        if not self._why_no_waiting():
+            logging.getLogger("lockd").warning("lockd: " + message, *values)
+
     def _why_no_waiting(self) -> str:
         notice_fork()
         if sys.is_finalizing():

@@ -6,7 +6,8 @@ import { inForeground, now, waitAtMost } from "./clock.js";
 import { type Cluster, duration } from "./cluster.js";
 import { closeIdleConnections } from "./connections.js";
 import { Deadline } from "./deadline.js";
-import { isRefused, isTooOldFor, lacksLongWaits, LockdError, LockLost, Refused, Unavailable } from "./errors.js";
+import { isBelowLevel, isRefused, isTooOldFor, lacksLongWaits } from "./errors.js";
+import { LockdError, LockLost, Refused, Unavailable } from "./errors.js";
 import { Hold } from "./hold.js";
 import { type Holder, readHolders, statePath } from "./holders.js";
 import type { Json } from "./json.js";
@@ -115,7 +116,7 @@ export class Client {
    * reject with LockdError. It never rejects, and may be called again.
    *
    * A running block of withLock or `await using` keeps its lock until it is left, for 60 s at most. close waits
-   * up to 2 s for that.
+   * up to 2 s for that, and then warns.
    */
   close(): Promise<void> {
     if (!this.#closed) {
@@ -138,6 +139,8 @@ export class Client {
     for (const lock of held) lock.endAfterBlock(CLOSE_GRACE_MS);
     await waitAtMost(CLOSE_WAIT_MS, Promise.all(held.map((lock) => lock.runningBlock)));
     await Promise.allSettled(this.#calls.values());
+    const running = held.filter((lock) => lock.runningBlock).map((lock) => lock.names).join(", ");
+    if (running) process.emitWarning(`lockd: the client is closed, but these locks are still held: ${running}`);
     await Promise.all([...this.#locks].filter((lock) => !lock.runningBlock).map((lock) => lock.end()));
     if (!hasSessions()) closeIdleConnections();
   }
@@ -185,9 +188,9 @@ export class Client {
     } catch (error) {
       const needsMore = fields.any || fields.through || options.first || options.keepOnFailureMs ||
         options.untilSuccess;
-      if (!fields.limit || needsMore || !isRefused(error, "invalid_request")) throw error;
+      if (!fields.limit || needsMore || !isBelowLevel(2, error)) throw error;
     }
-    // That refusal has no code of its own. Only the next answer shows whether the limit was its cause.
+    // An old node may not name the field. Only the next answer shows whether the limit was the cause.
     const warn = () => warnOnce("level", LIMIT_IGNORED);
     try {
       const lock = await this.#acquire(cluster, withoutLimit, options, signal);

@@ -50,6 +50,17 @@ export function isTooOldFor(field: string, error: unknown): boolean {
   return error instanceof Refused && lacksField(error.problem, field);
 }
 
+/**
+ * Reports whether the cluster is below level, for a request without newer fields. A node that does not know one of
+ * its fields is that old, too.
+ */
+export function isBelowLevel(level: number, error: unknown): boolean {
+  if (!(error instanceof Refused)) return false;
+  const detail = String(error.problem.detail);
+  const actual = /and the cluster is at level (\d+)/.exec(detail);
+  return actual ? Number(actual[1]) < level : /^field "\w+" is unknown/.test(detail);
+}
+
 /** Reports whether a wait was refused because the node or the cluster allows only a day. */
 export function lacksLongWaits(error: unknown): boolean {
   if (!(error instanceof Refused)) return false;

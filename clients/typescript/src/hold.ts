@@ -16,6 +16,7 @@ import { watchLock } from "./watch.js";
 const RELEASE_WAIT_MS = 5000;
 /** How long after its wait the cluster refuses a request, unless a new leader has begun the wait again. */
 const WAIT_SLACK_MS = 1000;
+const NOT_RELEASED = "its block ended without lock.release()";
 /** After these refusals, no copy of the request can be granted. */
 const FINAL_CODES = [
   "occupied", "deadlock", "already_waiting", "limit_mismatch", "superseded", "no_match", "invalid_request", "forbidden",
@@ -40,7 +41,7 @@ const isAbort = (error?: Error): boolean => error?.name === "AbortError" && !isT
 const dropped = new FinalizationRegistry<Hold>((hold) => {
   if (hold.stopError) return;
   const warning = "a lock was garbage collected and not released; it stays held until its client is closed";
-  process.emitWarning(`lockd: ${warning}: ${[...hold.tokens.keys()].join(", ")}`);
+  process.emitWarning(`lockd: ${warning}: ${hold.names}`);
 });
 
 /** A request and what it was granted. The program sees it through a Lock, which describes the members. */
@@ -105,6 +106,11 @@ export class Hold {
     addClaim(this.#claim);
   }
 
+  /** The granted names, for messages. */
+  get names(): string {
+    return [...this.tokens.keys()].join(", ");
+  }
+
   /** It is set once the lock is lost or released. */
   get stopError(): LockLost | undefined {
     this.#session.hasLease();
@@ -138,7 +144,15 @@ export class Hold {
 
   /** Is release for a block that has returned. */
   finishBlock(): Promise<void> {
+    this.#session.hasLease();
+    if (this.#isCancelled) this.#warnOfNoSuccess("the signal of its call has aborted");
     return this.endOrThrow(this.#outcomeOfReturn());
+  }
+
+  /** Call it before the release of a block that records no success, and ends without an error. */
+  #warnOfNoSuccess(why: string): void {
+    if (!this.#fields.until_success || this.#hasReleaseBegun || this.#loss) return;
+    process.emitWarning(`lockd: no success is recorded for ${this.names}, because ${why}`);
   }
 
   /** Is end, but rejects if the lock was lost. */
@@ -195,8 +209,9 @@ export class Hold {
   leaveBlock(): Promise<void> {
     this.#session.hasLease();
     const needsRelease = this.#fields.keep_on_failure || this.#fields.until_success;
-    if (needsRelease) return this.end(this.#outcomeOfError("its block ended without lock.release()"));
-    return this.end(this.#outcomeOfReturn());
+    if (!needsRelease) return this.end(this.#outcomeOfReturn());
+    this.#warnOfNoSuccess(NOT_RELEASED);
+    return this.end(this.#outcomeOfError(NOT_RELEASED));
   }
 
   get loss(): LockLost | undefined {
@@ -264,7 +279,7 @@ export class Hold {
   }
 
   #noteLoss(why = "it was broken or taken over, or its session has ended"): void {
-    this.#loss ??= new LockLost(`${[...this.tokens.keys()].join(", ") || "the place in the queue"} is lost: ${why}`);
+    this.#loss ??= new LockLost(`${this.names || "the place in the queue"} is lost: ${why}`);
     this.#stopped.abort(this.#loss);
   }
 
@@ -284,12 +299,21 @@ export class Hold {
         removeClaim(this.#claim);
         resolve();
       });
-    }).then(() => this.#onEnd(this));
+    }).then(() => {
+      if (outcome.kind === "success") this.#warnIfUnconfirmed();
+      this.#onEnd(this);
+    });
     dropped.unregister(this);
     this.#unwatch?.();
     this.#onBlockLeft?.();
     this.#stopped.abort(undefined);
     return this.#ended;
+  }
+
+  #warnIfUnconfirmed(): void {
+    if (!this.#fields.until_success || this.#phase === "done" || this.#loss) return;
+    const consequence = "the release continues in the background, and the job may run again";
+    process.emitWarning(`lockd: the cluster has not confirmed the success of ${this.names}; ${consequence}`);
   }
 
   async #askAbout(session: string, timeoutMs: number): Promise<Json | undefined> {
@@ -313,6 +337,10 @@ export class Hold {
         const body = this.#releaseBody(outcome);
         const result = await inForeground(sendRelease(this.#cluster, this.#path + "/release", body, options));
         if (result.isLost) this.#noteLoss();
+        if (result.refusal) {
+          const refused = `the cluster has refused the release of ${this.names}`;
+          process.emitWarning(`lockd: ${refused}, so its outcome is not recorded: ${result.refusal.message}`);
+        }
         if (result.isSessionGone) return;
         onProgress?.();
       }

@@ -10,7 +10,7 @@ import time
 import warnings
 
 import lockd
-from support import PATIENCE, TTL, ask, break_lock, counts, eventually, raises, run, sessions, until
+from support import PATIENCE, TTL, ask, break_lock, collect_warnings, counts, eventually, raises, run, sessions, until
 
 
 async def work_under(client: lockd.AsyncClient, ref: str, done: list[int]) -> None:
@@ -238,6 +238,7 @@ def test_a_client_outlives_event_loops() -> None:
 async def test_a_cancelled_task_is_neither_a_success_nor_a_failure() -> None:
     client, begun = lockd.AsyncClient(ttl=TTL), asyncio.Event()
     ask("/v1/resources/set", {"ref": "x"})
+    warnings = collect_warnings()
 
     async def job(swallows: bool) -> None:
         async with client.lock("x", wait=0, min_hold=3600, until_success=True):
@@ -255,6 +256,7 @@ async def test_a_cancelled_task_is_neither_a_success_nor_a_failure() -> None:
         task.cancel()
         await asyncio.wait([task])
         await until("x", 0, 0)
+        assert len(warnings) == swallows, warnings
     await (await client.lock("x")).abandon()
     assert not {"succeeded_at", "failures"} & set(ask("/v1/resources")["resources"][0])
     await work_under(client, "x", [])

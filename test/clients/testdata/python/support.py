@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import inspect
 import json
+import logging
 import os
 import sys
 import time
@@ -57,6 +58,13 @@ def raises(kind: type[BaseException], text: str = "") -> Iterator[None]:
         assert text in str(error), f"{error!r} lacks {text!r}"
     else:
         raise AssertionError(f"{kind.__name__} was not raised")
+
+
+def collect_warnings() -> list[str]:
+    """Returns a list that gets the client's warnings, which are then not printed."""
+    texts: list[str] = []
+    logging.getLogger("lockd").addFilter(lambda record: bool(texts.append(record.getMessage())))
+    return texts
 
 
 def run(cases: dict[str, Any]) -> None:

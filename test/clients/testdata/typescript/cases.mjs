@@ -99,6 +99,28 @@ const cases = {
     assert.deepEqual(await observer.holders("leader"), []);
   },
 
+  async closeBesideNestedBlocks() {
+    const [client, observer, warned] = [new Client(LONG), new Client(LONG), once(process, "warning")];
+    let closing;
+    const leading = client.withLock("outer", {}, async () => {
+      await assert.rejects(client.withLock("inner", {}, () => void (closing = client.close())), LockLost);
+      await closing;
+      assert.match((await warned)[0].message, /still held.*: outer$/);
+      assert.deepEqual([(await observer.holders("outer")).length, await observer.holders("inner")], [1, []]);
+    });
+    await assert.rejects(leading, LockLost);
+    assert.deepEqual(await observer.holders("outer"), []);
+  },
+
+  async timeoutDuringABlock() {
+    const [client, cancel] = [new Client(LONG), new AbortController()];
+    process.on("warning", assert.ifError);
+    const job = { waitMs: 0, minHoldMs: 3_600_000, untilSuccess: true };
+    const timeOut = () => cancel.abort(new DOMException("too late", "TimeoutError"));
+    await client.withLock("job", { ...job, signal: cancel.signal }, timeOut);
+    await assert.rejects(client.lock("job", job), /minHoldMs/);
+  },
+
   async inspection() {
     const pending = new Client(LONG).lock("prod/db");
     inspect(pending, { showHidden: true, getters: true });

@@ -179,12 +179,18 @@ public final class HeldLock implements AutoCloseable {
 
     /** An interrupted block may have returned before its work was done. */
     private void leaveBlock(String failure) {
+        boolean decidesOutcome = !hold.isEnding();
         boolean isInterrupted = Thread.currentThread().isInterrupted();
         boolean liftsAnyway = isInterrupted && failure == null && isPlainRetry();
         if (isInterrupted && !liftsAnyway) {
             hold.release(Outcome.CANCELLED, failure);
         } else {
             hold.release(failure == null ? Outcome.SUCCESS : Outcome.FAILURE, failure);
+        }
+        boolean losesSuccess = hold.request().options().untilSuccess && (isInterrupted || failure != null);
+        if (decidesOutcome && losesSuccess) {
+            String why = isInterrupted ? "its thread was interrupted" : failure;
+            Log.warn("no success is recorded for " + hold.names() + ", because " + why);
         }
     }
 

@@ -227,6 +227,7 @@ final class Hold {
 
     /** Gives the lock back, and throws if it was lost. That exception replaces an interrupt that is still pending. */
     void release(Outcome reported, String error) {
+        boolean isFirst = !isEnding();
         end(reported, error);
         awaitEnd();
         synchronized (this) {
@@ -234,6 +235,10 @@ final class Hold {
         }
         if (isLost()) {
             throw new LockLostException(loss.message());
+        }
+        if (isFirst && request.options().untilSuccess && outcome == Outcome.SUCCESS && !ended.isDone()) {
+            Log.warn("the cluster has not confirmed the success of " + names()
+                    + "; the release continues in the background, and the job may run again");
         }
     }
 

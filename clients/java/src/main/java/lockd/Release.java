@@ -78,17 +78,19 @@ final class Release {
             return body.has("close");
         } catch (RefusedException e) {
             copies--;
-            boolean isInvalid = RefusedException.is(e, "invalid_request");
-            if (isInvalid && body.has("unfinished")) { // the cluster is below level 4
+            if (body.has("unfinished") && e.isBelowLevel(4)) {
                 return sendRelease(body.with("unfinished", null));
             }
-            if (isInvalid && body.has("close")) { // the cluster is below level 3
+            if (body.has("close") && e.isBelowLevel(3)) {
                 return sendRelease(body.with("failure", null, "close", null));
             }
             boolean isSessionGone = RefusedException.is(e, "session_not_found");
             boolean isLost = isSessionGone ? !isClosedByCopy(body) : RefusedException.is(e, "not_held");
             if (isLost) {
                 hold.noteNotHeld();
+            } else if (!isSessionGone) {
+                Log.warn("the cluster has refused the release of " + hold.names()
+                        + ", so its outcome is not recorded: " + e.getMessage());
             }
             return isSessionGone;
         }

@@ -1,0 +1,112 @@
+package clients
+
+import (
+	"bytes"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+)
+
+func TestPythonNodeAndJavaSayWhatWasNotRecorded(t *testing.T) {
+	needDrivers(t)
+	t.Parallel()
+	for title, run := range map[string]func(*trial, func(string) int){
+		"cut short": warnsOfAStoppedBlock, "outage": warnsOfAnUnconfirmedSuccess, "refusal": keepsOutcomeAfterARefusal,
+	} {
+		for _, language := range languages[1:] {
+			t.Run(title+"/"+language.name, func(t *testing.T) {
+				t.Parallel()
+				log := filepath.Join(t.TempDir(), "stderr")
+				x := newTrial(t, slices.Concat([]string{"sh", "-c", `exec "$@" 2>>"$0"`, log}, language.command), false)
+				x.language = language.name
+				run(x, func(warning string) int {
+					text, err := os.ReadFile(log)
+					x.must(err)
+					return strings.Count(string(text), warning)
+				})
+			})
+		}
+	}
+}
+
+func warnsOfAStoppedBlock(x *trial, count func(string) int) {
+	d := x.console()
+	wantWarnings := func(want int, after string) {
+		x.Helper()
+		if got := count("no success is recorded for " + name); got != want {
+			x.Fatalf("after %s, there are %d warnings, want %d", after, got, want)
+		}
+	}
+	d.do(step{Do: "work", End: "trap"}).want("ended")
+	d.do(step{Do: "work", End: "cancel", Options: untilSuccess}).want("ended")
+	d.do(step{Do: "lock", Options: untilSuccess}).want("held .*")
+	d.do(step{Do: "abandon"}).want("released")
+	wantWarnings(0, "outcomes that the program knows")
+
+	d.do(step{Do: "work", End: "trap", Options: untilSuccess}).want("ended")
+	warnings := 1
+	wantWarnings(warnings, "a cancelled block that returned")
+	if x.language != "Python" { // their blocks cannot see an exception
+		d.do(step{Do: "lock", Options: untilSuccess}).want("held .*")
+		d.do(step{Do: "enter"}).want("inside")
+		d.want("released")
+		warnings++
+		wantWarnings(warnings, "a block without a release")
+	}
+	d.do(step{Do: "work", End: "return", Options: untilSuccess}).want("ended")
+	wantWarnings(warnings, "a success")
+}
+
+func warnsOfAnUnconfirmedSuccess(x *trial, count func(string) int) {
+	d := x.console()
+	d.do(step{Do: "lock", Options: untilSuccess}).want("held .*")
+	for _, node := range x.Nodes {
+		node.Kill()
+	}
+	d.do(step{Do: "release"}).want("released")
+	x.Await(patience, "the client warns", func() bool { return count("has not confirmed the success of "+name) == 1 })
+}
+
+// The proxy refuses one release for a reason other than the cluster's level.
+func keepsOutcomeAfterARefusal(x *trial, count func(string) int) {
+	x.track()
+	var hasRefused atomic.Bool
+	x.useProxy(func(node http.Handler, w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/release") && hasRefused.CompareAndSwap(false, true) {
+			makeInvalid(r)
+		}
+		withoutStream(node, w, r)
+	})
+	d := x.console()
+	d.do(step{Do: "lock", Options: untilSuccess}).want("held .*")
+	d.do(step{Do: "abandon"}).want("released|lost .*")
+	x.wantRecord(false, 0)
+	if x.language != "Python" && count("has refused the release") != 1 { // Python raises LockLost
+		x.Error("the client has not warned of the refusal")
+	}
+}
+
+func TestNodeKeepsALimitAfterAnUnrelatedRefusal(t *testing.T) {
+	needDrivers(t)
+	t.Parallel()
+	x := newTrial(t, []string{"node", "driver.mjs"}, false)
+	x.useProxy(func(node http.Handler, w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body) // the node refuses a part
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		if bytes.Contains(body, []byte(`"limit"`)) {
+			makeInvalid(r)
+		}
+		withoutStream(node, w, r)
+	})
+	x.console().do(step{Do: "lock", Options: options{"limit": 2}}).want("refused invalid_request .*")
+}
+
+// makeInvalid changes a request so that the node refuses it without naming a level or a new field.
+func makeInvalid(r *http.Request) {
+	r.Body, r.ContentLength = io.NopCloser(strings.NewReader("{}")), 2
+}
