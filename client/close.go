@@ -12,7 +12,8 @@ import (
 // locks while this process still works under them.
 //
 // While a function of WithLock or Campaign runs, the locks stay until it returns, for 60 s at most. Close waits
-// up to 2 s for that, because the function may be its caller, and then finishes in the background.
+// up to 2 s for that, because the function may be its caller, and then logs a warning and finishes in
+// the background.
 //
 // If the cluster does not answer before ctx is done or the TTL is over, Close returns
 // an error, and the locks are released when their session expires. It waits up to 30 s beyond
@@ -48,6 +49,7 @@ func (c *Client) close(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return fmt.Errorf("client: close: continues in the background: %w", ended(ctx))
 	}
+	c.config.Logger.Warn("lockd: the client is closed, but its locks stay held until its running work returns")
 	return nil
 }
 

@@ -44,6 +44,9 @@ func TestTheNextLeaderStartsWhenTheLeaderOfAClosedClientHasStopped(t *testing.T)
 				if took := time.Since(began).Round(time.Second); took != c.closeTakes {
 					t.Errorf("Close took %v, want %v", took, c.closeTakes)
 				}
+				if warned := w.hasLogged("its locks stay held"); warned != (c.stopping > c.closeTakes) {
+					t.Errorf("Close has warned: %v", warned)
+				}
 				guard, err := rival.Lock(t.Context(), "a")
 				check(t, err)
 				if took := time.Since(began).Round(time.Second); took != c.nextLeads {
