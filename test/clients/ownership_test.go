@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"lockd/api"
 	"lockd/client"
 	"lockd/test/badnode"
 )
@@ -197,8 +198,15 @@ func worksAtLevel1(x *trial) {
 	newField := regexp.MustCompile(`"(withdraw|limit|any|failure|keep_on_failure)"`)
 	x.useProxy(func(node http.Handler, w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body) // the node refuses a part
-		body = newField.ReplaceAll(body, []byte(`"unknown"`))
-		r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
+		if field := newField.Find(body); field != nil {
+			detail := fmt.Sprintf("field %s is unknown; leave it out or correct its name", field)
+			text, _ := api.Marshal(api.NewProblem(api.CodeInvalidRequest, detail)) // a driver reports a bad body
+			w.Header().Set(api.HeaderNode, "old")
+			w.WriteHeader(http.StatusBadRequest)
+			_, _ = w.Write(text)
+			return
+		}
+		r.Body = io.NopCloser(bytes.NewReader(body))
 		withoutStream(node, w, r)
 	})
 	reader, d := x.occupy(name, client.Shared()), x.console()
