@@ -4,8 +4,10 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net/http"
+	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -80,7 +82,25 @@ func Start(tb testing.TB, binaries Binaries, size int, args ...string) *Cluster 
 }
 
 // StartAll starts the nodes that do not run, and waits until all are ready and have a vote.
+//
+// If LOCKD_TEST_CREATED_BY names a folder with an older lockd, that program creates a new cluster. The
+// nodes then restart with the usual one, and stay at the older level, as before "lockctl upgrade finish".
 func (c *Cluster) StartAll() {
+	c.tb.Helper()
+	hasStarted := slices.ContainsFunc(c.Nodes, func(n *Node) bool { return n.cmd != nil })
+	if older := os.Getenv("LOCKD_TEST_CREATED_BY"); older != "" && !hasStarted {
+		usual := c.binaries
+		c.binaries = Binaries(older)
+		c.startAll()
+		for _, n := range c.Nodes {
+			n.Kill() // a leader that is stopped would first try to hand over
+		}
+		c.binaries = usual
+	}
+	c.startAll()
+}
+
+func (c *Cluster) startAll() {
 	c.tb.Helper()
 	for _, n := range c.Nodes {
 		if !n.Running() {

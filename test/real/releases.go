@@ -1,6 +1,8 @@
 package real
 
 import (
+	"errors"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
@@ -25,12 +27,49 @@ var Releases = []Release{
 func (r Release) Source(tb testing.TB) string {
 	tb.Helper()
 	dir := tb.TempDir()
-	archive := filepath.Join(dir, "source.tar")
+	r.extract(tb, dir)
+	return dir
+}
+
+// Built returns a folder below build/ with the release's files, and its programs in bin. Only the first
+// call builds them. It skips the test if git lacks the commit.
+func (r Release) Built(tb testing.TB) (tree string, programs Binaries) {
+	tb.Helper()
+	releases := filepath.Join(Root(), "build", "releases")
+	tree = filepath.Join(releases, r.Commit)
+	programs = Binaries(filepath.Join(tree, "bin"))
+	if _, err := os.Stat(tree); err == nil {
+		return tree, programs
+	}
+	// The folder gets its name last, so an interrupted build is never used.
+	if err := errors.Join(os.MkdirAll(releases, 0o755), leaveToOwner(releases)); err != nil {
+		tb.Fatal(err)
+	}
+	unfinished, err := os.MkdirTemp(releases, "unfinished-")
+	if err != nil {
+		tb.Fatal(err)
+	}
+	defer os.RemoveAll(unfinished)
+	r.extract(tb, unfinished)
+	// Without -buildvcs=false, the programs would name the commit of this clone.
+	build := exec.Command("go", "build", "-buildvcs=false", "-o", "bin/", "./cmd/lockd", "./cmd/lockctl")
+	build.Dir = unfinished
+	if out, err := build.CombinedOutput(); err != nil {
+		tb.Fatalf("go build: %v\n%s", err, out)
+	}
+	if err := errors.Join(os.Chmod(unfinished, 0o755), os.Rename(unfinished, tree)); err != nil {
+		tb.Fatal(err)
+	}
+	return tree, programs
+}
+
+func (r Release) extract(tb testing.TB, dir string) {
+	tb.Helper()
+	archive := filepath.Join(tb.TempDir(), "source.tar")
 	if out, err := exec.Command("git", "-C", Root(), "archive", "-o", archive, r.Commit).CombinedOutput(); err != nil {
 		tb.Skipf("this clone lacks the commit of %s (try 'git fetch --unshallow'): %v: %s", r.Version, err, out)
 	}
 	if out, err := exec.Command("tar", "-C", dir, "-xf", archive).CombinedOutput(); err != nil {
 		tb.Fatalf("tar: %v: %s", err, out)
 	}
-	return dir
 }
