@@ -45,6 +45,15 @@ func limitsReferences(x *trial) {
 	d.wantRefs("third", nil, options{"limit": 2}, "slot 0 of prod/db=0")
 }
 
+// limitsSharedLocks sets no limit on the wait. An old cluster refuses that wait, and the client must keep the limit.
+func limitsSharedLocks(x *trial) {
+	d, two := x.console(), options{"shared": true, "limit": 2}
+	d.wantRefs("first", nil, two, "slot 0 of prod/db=0")
+	d.wantRefs("second", nil, two, "slot 1 of prod/db=1")
+	d.do(step{Do: "lock", Lock: "third", Options: two})
+	x.await(2, 1)
+}
+
 func locksFromPool(x *trial) {
 	d, used := x.console(), map[string]bool{}
 	for range pool {

@@ -33,6 +33,7 @@ var scenarios = []struct {
 	{name: "waits for one log entry, and takes three", run: takesFewEntries},
 	{name: "modes, trees, slots, latest and min_hold", run: passesOptions},
 	{name: "admits a limit of holders, below a tree lock too", run: limitsReferences},
+	{name: "admits a limit of shared holders that would wait", run: limitsSharedLocks},
 	{name: "locks any free references of a pool", run: locksFromPool},
 	{name: "selects resources by their labels", run: selectsResources},
 	{name: "leaves nothing of a cancelled wait for a pool", run: cancelsPoolRequest},
