@@ -7,6 +7,7 @@ PACKAGES    = ./...
 FUZZTIME    ?= 30s
 SOAK        ?= 1h
 ATTACK      ?= all
+CASE        ?=
 LOAD        ?=
 ROW         ?=
 SEED        ?=
@@ -42,7 +43,7 @@ GET_TOOLS = @scripts/deps $$([ $$(id -u) = 0 ] && echo install || echo check) $@
 BUILD_ETCD = $(GO) build -C bench/peers/etcdserver -o ../../../bin/peers/etcd .
 WITH_RACE = CGO_ENABLED=1 TESTFLAGS='-race -timeout 40m'
 # "make test" runs all packages but these, which have targets of their own.
-SUITES = attack badnode clients compat disk e2e fault jobs load sdk sim slow virtual $(call by_length,lockctl)
+SUITES = attack badnode clients compat disk e2e fault interop jobs load sdk sim slow virtual $(call by_length,lockctl)
 # The packages that do more with LENGTH=long or as root. CI runs them a second time.
 LONG_OR_ROOT = $(addprefix ./,$(sort $(dir $(shell git grep -lE 'testing.Short|os.Gete?uid' -- '*_test.go' ':!packaging'))))
 # by_length returns its first argument if LENGTH is long, and else its second.
@@ -180,6 +181,11 @@ fault: ## cut, delay, pause and kill real nodes (root, 25 minutes)
 jobs: ## cancel, pause and kill real jobs, and judge by what they write (Linux, 4 minutes; SEED=N: another order)
 	$(NEED_TOOLS)
 	$(TEST_AT_LENGTH) $(call by_length,-v) ./test/jobs $(if $(SEED),-seed $(SEED))
+
+interop: ## run today's clients and lockctl against the last two releases, and their tests against today's build (CASE=REGEXP: some)
+	$(NEED_TOOLS)
+	test/clients/install.sh "$(CURDIR)/build/clients" --if-changed
+	LOCKD_DRIVERS="$(CURDIR)/build/clients" $(TEST_AT_LENGTH) $(call by_length,-timeout 3h) ./test/interop $(if $(CASE),-case '$(CASE)')
 
 disk: ## run every disk fault, and 40 power cuts of all nodes (root)
 	$(NEED_TOOLS)

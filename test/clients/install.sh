@@ -1,8 +1,13 @@
 #!/usr/bin/env bash
 # Installs the clients in the folder $1 as their users do, checks their types, and builds the drivers there.
+# With --if-changed as $2, it does nothing if the folder was installed from the same files.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
+sources=$(cd "$here/../.." && git ls-files -zco --exclude-standard go.mod api client clients docs/clients gate internal \
+	'test/clients/*.sh' test/clients/testdata | xargs -0 cksum | cksum) || sources=unknown
+[[ ${2:-} != --if-changed || $sources == unknown || $sources != "$(cat "$1/sources" 2>/dev/null)" ]] || exit 0
 mkdir -p "$1"
+rm -f "$1/sources"
 go build -o "$1/driver" "$here/testdata/driver.go"
 go build -o "$1/crowd" "$here/testdata/crowd/crowd.go"
 "$here/install-java.sh" "$1"
@@ -30,3 +35,4 @@ typescript/node_modules/.bin/tsc --strict --target es2022 --module nodenext --li
 rm -rf testdata/typescript
 cp -r "$here/testdata/typescript" testdata/
 npm ci --prefix testdata/typescript --silent --prefer-offline --ignore-scripts --no-audit
+echo "$sources" >sources

@@ -66,7 +66,9 @@ func TestAfterAFixOnlyTheAffectedSuitesRunAgain(t *testing.T) {
 	for _, fix := range []struct{ file, want string }{
 		{"CHANGELOG.md", ""},
 		{"test/attack/work_test.go", "ci, attack, race, mutants since"},
-		{"clients/python/pyproject.toml", "ci, bench-test, clients, versions oldest, versions newest, mutants since"},
+		{"clients/python/setup.py", "ci, bench-test, clients, interop, versions oldest, versions newest, mutants since"},
+		{"test/lockctl/testdata/script/top.txtar", "ci, e2e, race, interop, mutants since"},
+		{"test/interop/testdata/differences.txt", "ci, interop"},
 		{"test/real/proxy.go", withAllMutants},
 		{"gate/acquire.go", everything},
 		{"an unknown/file", everything},
@@ -137,7 +139,7 @@ func TestAChangeOfAnImportedPackageMakesASuiteDue(t *testing.T) {
 	for suite, folder := range map[string]string{
 		"attack": "test/attack", "clients": "test/clients", "disk": "test/disk", "e2e": "test/e2e",
 		"fault": "test/fault", "jobs": "test/jobs", "load": "test/load", "pin": "test/levels", "search": "gate",
-		"sim": "test/sim", "slow": "test/slow", "virtual": "test/virtual",
+		"sim": "test/sim", "slow": "test/slow", "virtual": "test/virtual", "interop": "test/interop",
 	} {
 		list := exec.Command("go", "list", "-deps", "-test", "-f", "{{.Dir}}", "./"+folder)
 		list.Dir = real.Root()
