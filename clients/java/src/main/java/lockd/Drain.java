@@ -28,7 +28,8 @@ final class Drain {
     /** Reports whether no lock is left. */
     private static boolean releaseUnused(List<Hold> holds) {
         for (Hold hold : unreleased(holds)) {
-            boolean protectsWork = hold.session().isRenewed() && hold.users().mayWorkElsewhere();
+            boolean interruptsOwner = hold.request().options().interruptOnLoss;
+            boolean protectsWork = hold.session().isRenewed() && hold.users().mayWorkElsewhere(interruptsOwner);
             if (!protectsWork) {
                 hold.cancel();
             }

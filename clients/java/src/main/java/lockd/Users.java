@@ -81,10 +81,13 @@ final class Users {
         return isUsed;
     }
 
-    /** Reports whether a thread other than the current one may work under the lock. */
-    boolean mayWorkElsewhere() {
+    /**
+     * Reports whether a thread other than the current one may work under the lock. Only an owner that was interrupted
+     * and waits again can count as idle: work that waits at a queue would have reacted.
+     */
+    boolean mayWorkElsewhere(boolean isOwnerInterrupted) {
         boolean isWithStage = isPassedOn && latest != Thread.currentThread();
-        boolean isWithOwner = isOther(owner) && !hasOwnerOnlyFetched();
+        boolean isWithOwner = isOther(owner) && !(isOwnerInterrupted && hasOwnerOnlyFetched());
         return isWithStage || isWithOwner || isOther(latest) || isOther(scope);
     }
 
@@ -105,7 +108,9 @@ final class Users {
         }
         Object blocker = LockSupport.getBlocker(thread);
         boolean isCachedPool = blocker != null && blocker.getClass().getNestHost() == SynchronousQueue.class;
-        return blocker instanceof Condition || blocker instanceof ForkJoinPool || isCachedPool;
+        // A wait with a timeout may be a clean-up's awaitTermination.
+        boolean isFixedPool = blocker instanceof Condition && thread.getState() == Thread.State.WAITING;
+        return isFixedPool || blocker instanceof ForkJoinPool || isCachedPool;
     }
 
     private static boolean isOther(Thread thread) {

@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
@@ -18,6 +19,8 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Condition;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 
@@ -140,6 +143,42 @@ class CloseTest extends WithNode {
         }, () -> {
             working.join().token();
             assertDoesNotThrow(() -> await(() -> consumer.get().getState() == Thread.State.WAITING));
+        });
+    }
+
+    /** The owner leaves the work to a job, and never uses the lock. The closing thread reads its token. */
+    private void assertCloseWaitsForAnOwnerThatWaits(LockOptions options, Callable<?> waiting) throws Exception {
+        var owner = new CompletableFuture<Thread>();
+        assertCloseWaitsFor(() -> {
+            HeldLock lock = client.lock(ref, options);
+            working.complete(lock);
+            owner.complete(Thread.currentThread());
+            waiting.call();
+            return work(lock);
+        }, () -> {
+            working.join().token();
+            assertDoesNotThrow(() -> await(() -> LockSupport.getBlocker(owner.get()) instanceof Condition));
+        });
+    }
+
+    /** Returns a queue that gets an element when the work may finish. */
+    private BlockingQueue<Object> finished() {
+        var queue = new LinkedBlockingQueue<>();
+        mayFinish.thenRun(() -> queue.add("finished"));
+        return queue;
+    }
+
+    @Test
+    void lockStaysForAnOwnerThatIsNotInterrupted() throws Exception {
+        assertCloseWaitsForAnOwnerThatWaits(LockOptions.builder().interruptOnLoss(false).build(), finished()::take);
+    }
+
+    @Test
+    void lockStaysForAnOwnerThatWaitsAgainInItsCleanUp() throws Exception {
+        BlockingQueue<Object> queue = finished();
+        assertCloseWaitsForAnOwnerThatWaits(TRY, () -> {
+            assertThrows(InterruptedException.class, queue::take);
+            return queue.poll(1, TimeUnit.HOURS);
         });
     }
 
