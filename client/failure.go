@@ -51,7 +51,7 @@ var unfinished = api.Failed{Unfinished: true}
 // how programs stop their work, so it gets a warning only with UntilSuccess.
 func (g *Guard) warnOfLostSuccess(ctx context.Context) {
 	isLate := errors.Is(ctx.Err(), context.DeadlineExceeded)
-	if g.Err() != nil || !g.state.isJob() || !isLate && !g.state.untilSuccess {
+	if g.Err() != nil || !g.state.decidesSuccess() || !isLate && !g.state.untilSuccess {
 		return
 	}
 	text := "lockd: no success is recorded, because the context was done before the work ended; the job may run again"
@@ -61,10 +61,14 @@ func (g *Guard) warnOfLostSuccess(ctx context.Context) {
 	g.state.s.c.config.Logger.Warn(text, "names", g.state.names(), "run", g.state.run, "cause", context.Cause(ctx))
 }
 
-// isJob reports whether the guard's release can be a success (rule 29).
-func (g *guardState) isJob() bool {
+// decidesSuccess reports whether the guard's release can be a success (rule 29). If other guards share its holds, the
+// last one decides.
+func (g *guardState) decidesSuccess() bool {
 	g.s.mu.Lock()
 	defer g.s.mu.Unlock()
+	if !slices.ContainsFunc(g.holds, func(h *hold) bool { return h.guards == 1 }) {
+		return false
+	}
 	return len(g.slots) > 0 || slices.ContainsFunc(g.needs, func(need strength) bool { return need.exclusive })
 }
 

@@ -137,6 +137,22 @@ func TestWorkThatOutlastsItsContextIsWarnedOfALostSuccess(t *testing.T) {
 	}
 }
 
+func TestALateInnerBlockIsNotWarnedOfASuccessThatTheOuterOneRecords(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		w := newWorld(t)
+		defer w.close()
+		own, _ := w.client("A")
+		check(t, own.WithLock(t.Context(), "a", func(ctx context.Context, outer *client.Guard) error {
+			ctx, cancel := context.WithTimeout(ctx, time.Second)
+			defer cancel()
+			return own.WithLock(ctx, "a", workUntilDone, client.WithRun(outer.Run()))
+		}, client.WithRun("job")))
+		if w.hasLogged("no success") {
+			t.Error(w.log)
+		}
+	})
+}
+
 type work = func(context.Context, *client.Guard) error
 
 var waysToWork = map[string]func(*client.Client, context.Context, string, work, ...client.Option) error{
