@@ -149,16 +149,30 @@ class CloseTest extends WithNode {
     /** The owner leaves the work to a job, and never uses the lock. The closing thread reads its token. */
     private void assertCloseWaitsForAnOwnerThatWaits(LockOptions options, Callable<?> waiting) throws Exception {
         var owner = new CompletableFuture<Thread>();
-        assertCloseWaitsFor(() -> {
+        new Background<>(() -> {
             HeldLock lock = client.lock(ref, options);
             working.complete(lock);
             owner.complete(Thread.currentThread());
             waiting.call();
             return work(lock);
-        }, () -> {
-            working.join().token();
-            assertDoesNotThrow(() -> await(() -> LockSupport.getBlocker(owner.get()) instanceof Condition));
         });
+        // Unlike assertCloseWaitsFor, this thread leaves the lock alone. Otherwise it would be a second user.
+        var isClosing = new CompletableFuture<Void>();
+        var closing = new Background<>(() -> {
+            working.join().token();
+            await(() -> LockSupport.getBlocker(owner.get()) instanceof Condition);
+            isClosing.complete(null);
+            client.close();
+            return null;
+        });
+        isClosing.get();
+        try (var rival = node.client().build()) {
+            LockOptions briefly = LockOptions.builder().maxWait(Duration.ofMillis(500)).build();
+            assertThrows(RefusedException.class, () -> rival.lock(ref, briefly));
+        } finally {
+            mayFinish.complete(null);
+        }
+        closing.get();
     }
 
     /** Returns a queue that gets an element when the work may finish. */
