@@ -197,7 +197,7 @@ slow: ## print what slow disks, stalls, pauses and long links cost, beside etcd 
 	$(call by_length,$(BUILD_ETCD) $(if $(NO_SKIPS),,|| echo 'The rows of etcd will be skipped.'))
 	$(TEST_AT_LENGTH) $(call by_length,-v -timeout 1h,-parallel 8) $(if $(ROW),-run 'TestRows/$(ROW)') ./test/slow
 
-attack: ## measure what other clients notice of all attacks (Linux, 26 minutes; ATTACK=typical: 8)
+attack: ## measure what other clients notice of all attacks (Linux, over half an hour; ATTACK=typical: fewer)
 	$(TEST_AT_LENGTH) $(call by_length,-v -timeout 3h -run TestEvery) ./test/attack -attacks $(ATTACK)
 
 load: ## run 200 000 acquires and releases against nodes with the race detector (LOAD=N for another number)
