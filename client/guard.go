@@ -284,6 +284,7 @@ func (g *guardState) beginRelease(ctx context.Context, failed api.Failed) (finis
 	}
 	g.cancel(ErrReleased)
 	delete(s.guards, g)
+	s.jobHasEnded.Store(s.key.call != nil && s.isJob())
 	var unused []*hold
 	for _, h := range g.holds {
 		h.guards--

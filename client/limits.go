@@ -23,6 +23,8 @@ const (
 	maxLeaseTick = 250 * time.Millisecond
 	// minKeepaliveTimeout bounds one attempt of a keepalive from below.
 	minKeepaliveTimeout = 250 * time.Millisecond
+	// jobRetry is how soon a keepalive of lockctl asks again if no node responds.
+	jobRetry = 750 * time.Millisecond
 
 	// lockPoll is how long a node may hold back its answer to a waiting request.
 	lockPoll = 10 * time.Second

@@ -25,6 +25,8 @@ type nodes struct {
 	preferred int // index in all
 	// voters is how many voters the cluster has named, or zero. answers counts the requests that were answered.
 	voters, answers int
+	// stays says that the client keeps to a follower as long as that serves it.
+	stays bool
 }
 
 type node struct {
@@ -190,12 +192,20 @@ func (n *nodes) responded(at *node) {
 	at.lastSign = time.Now()
 }
 
+// stay keeps the client from moving to the leader to save time. Each job has a stream of its own, and a thousand
+// of them would exceed one client's share of the leader's streams.
+func (n *nodes) stay() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.stays = true
+}
+
 // answered records that at has answered a request, and named the leader.
 func (n *nodes) answered(at *node, leader string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	at.failures, at.pausedUntil, at.avoidedUntil, at.lastSign = 0, time.Time{}, time.Time{}, time.Now()
-	if n.answers++; n.answers >= followAfter {
+	if n.answers++; n.answers >= followAfter && !n.stays {
 		n.follow(leader)
 	}
 	if n.all[n.preferred].avoidedUntil.After(time.Now()) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"lockd/client/internal/wire"
+	"lockd/internal/joblease"
 )
 
 // probed is the result of probing a node.
@@ -39,7 +40,11 @@ func (c *Client) aliveNode(ctx context.Context, first *node, urgent bool, failed
 	ask := func(at *node) {
 		asked = append(asked, at)
 		running++
-		go func() { results <- c.probe(ctx, at, urgent) }()
+		if urgent && joblease.IsMarked(ctx) {
+			go func() { results <- c.probeRepeatedly(ctx, at) }()
+		} else {
+			go func() { results <- c.probe(ctx, at, urgent) }()
+		}
 	}
 	askNext := func() bool {
 		next, pause := c.nodes.pick(asked)

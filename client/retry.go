@@ -11,6 +11,7 @@ import (
 	"lockd/api"
 	"lockd/client/internal/wire"
 	"lockd/internal/chans"
+	"lockd/internal/joblease"
 	"lockd/internal/patience"
 )
 
@@ -147,6 +148,9 @@ func (c *Client) givenUp(ctx context.Context, failed nodeErrors) error {
 func (r *call) pause(ctx context.Context, d time.Duration) error {
 	if r.maxPause > 0 {
 		d = min(d, r.maxPause)
+	}
+	if r.Urgent && joblease.IsMarked(ctx) {
+		d = min(d, jobRetry)
 	}
 	return sleep(ctx, d)
 }

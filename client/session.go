@@ -11,6 +11,7 @@ import (
 
 	"lockd/api"
 	"lockd/client/internal/wire"
+	"lockd/internal/joblease"
 	"lockd/internal/patience"
 )
 
@@ -45,6 +46,7 @@ type session struct {
 	// wasReserved says that the cluster has level 3, and closing that a release is closing the session.
 	wasReserved bool
 	closing     atomic.Bool
+	jobHasEnded atomic.Bool
 	// ctx ends with the session. Its cause says why.
 	ctx    context.Context
 	cancel context.CancelCauseFunc
@@ -152,7 +154,12 @@ func (c *Client) openSession(ctx context.Context, ttl time.Duration, reserve boo
 	}
 	s.lastUsed, s.lastAwake = c.now(), c.now()
 	s.renewLease(r.sent)
-	s.ctx, s.cancel = context.WithCancelCause(context.Background())
+	parent := context.Background()
+	if joblease.IsMarked(ctx) {
+		parent = joblease.Mark(parent)
+		c.nodes.stay()
+	}
+	s.ctx, s.cancel = context.WithCancelCause(parent)
 	return s, nil
 }
 
@@ -211,7 +218,7 @@ func isTableRefusal(err error) bool {
 	return ok && (e.Problem.Status == http.StatusConflict || e.Problem.User != "")
 }
 
-// keepaliveLoop renews the lease each time that a third of the TTL has passed since the
+// keepaliveLoop renews the lease each time that renewEvery has passed since the
 // last acknowledged keepalive was sent.
 func (s *session) keepaliveLoop() {
 	for failures := 0; ; {
@@ -245,7 +252,7 @@ func (s *session) keepaliveLoop() {
 
 // untilKeepalive returns how long it is until the next keepalive is due.
 func (s *session) untilKeepalive() time.Duration {
-	return s.leaseLeft() + s.margin - (s.ttl - s.ttl/3)
+	return s.leaseLeft() + s.margin - (s.ttl - s.renewEvery())
 }
 
 // renewLease records that a keepalive was acknowledged. The lease counts from before
@@ -269,7 +276,7 @@ func (s *session) leaseLeft() time.Duration {
 // expiryLoop ends the session when its lease is over, or when it is idle.
 func (s *session) expiryLoop() {
 	defer s.c.process.removeSession(s)
-	for s.isAlive() && sleep(s.ctx, min(s.leaseLeft(), s.tick())) == nil {
+	for s.isAlive() && sleep(s.ctx, min(s.lifeLeft(), s.tick())) == nil {
 		s.mu.Lock()
 		s.noteAwake()
 		s.mu.Unlock()
@@ -304,7 +311,7 @@ func (s *session) blamePause(cause error) error {
 // isAlive reports whether the lease lasts. It reads the clock, and ends the session if
 // the lease is over.
 func (s *session) isAlive() bool {
-	if s.ctx.Err() == nil && s.leaseLeft() <= 0 {
+	if s.ctx.Err() == nil && s.lifeLeft() <= 0 {
 		s.end(ErrLeaseExpired)
 	}
 	return s.ctx.Err() == nil

@@ -18,6 +18,7 @@ import (
 	"lockd/cmd/lockctl/internal/health"
 	"lockd/cmd/lockctl/internal/render"
 	"lockd/cmd/lockctl/internal/run"
+	"lockd/internal/joblease"
 )
 
 const runUsage = `lockctl run [flags] REF... -- CMD [ARG...]
@@ -75,14 +76,18 @@ docker exec, systemd-run or ssh. For work on another machine, use "lockctl ssh".
 If a REF looks like a program, or like the rest of a --reason without quotes, lockctl says on
 stderr what it locks. At a terminal it asks first.
 
-Ctrl-Z stops CMD and lockctl, which then does not renew its lease: if you continue it after
---ttl, CMD is stopped. Give an interactive program a --ttl as long as you may be away.
+CMD survives an outage of 8s with the default --ttl, and one of 90s with --ttl 2m. The lock of a
+dead machine stays for the whole --ttl. If CMD ends during an outage, lockctl tries to release
+the lock while the lease lasts, for at most 5m. A signal or --timeout ends that.
 
-  lockctl run prod/db -- ./migrate.sh
+Ctrl-Z stops CMD and lockctl, which then does not renew its lease. That counts like an outage, so
+give an interactive program a --ttl of twice as long as you may be away.
+
+  lockctl run --ttl 2m prod/db -- ./migrate.sh
   lockctl run -n --reason nightly jobs/backup -- backup --full || exit
-  lockctl run -n -E 0 --min-hold 5m jobs/report -- ./report.sh  # from cron, on every machine
-  lockctl run --keep-on-failure 4h prod/db -- ./migrate.sh
-  lockctl run --through prod --reason INC-7 prod/shop -- ./hotfix.sh
+  lockctl run --ttl 2m -n -E 0 --min-hold 5m jobs/report -- ./report.sh  # from cron, everywhere
+  lockctl run --ttl 2m --keep-on-failure 4h prod/db -- ./migrate.sh
+  lockctl run --ttl 2m --through prod --reason INC-7 prod/shop -- ./hotfix.sh
   lockctl run --limit 3 build-slots -- make all
   adb start-server  # outside the lock, because all jobs share it
   lockctl run --any 1 --where os=android lab -- sh -c 'adb -s "$LOCKD_LABEL_SERIAL" reboot'`
@@ -145,10 +150,10 @@ func (a *app) runOptions(c *cli.Context) (*run.Options, error) {
 		ContinueWhenLost: c.String("on-lost") == "continue",
 		StatusFile:       c.String("status-file"), Verbose: c.Bool("verbose"),
 		KeepOnFailure: c.Duration("keep-on-failure"), KeepOn: parseExitCodes(c.String("keep-on")),
-		Where: whereOf(c), IsHotfix: c.IsSet("through"), IsLatest: c.Bool("latest"),
+		Where: whereOf(c), IsHotfix: c.IsSet("through"), IsLatest: c.Bool("latest"), HasOwnTimeout: c.IsSet("timeout"),
 	}
 	var err error
-	if o.Policy, err = policyOf(c, run.DefaultKillAfter(o.TTL)); err != nil {
+	if o.Policy, err = policyOf(c, joblease.DefaultKillAfter(o.TTL)); err != nil {
 		return nil, err
 	}
 	if o.RunID == "" {

@@ -29,6 +29,7 @@ const (
 	clusterid  = "internal/clusterid"
 	clusterkey = "internal/clusterkey"
 	lasterror  = "internal/lasterror"
+	joblease   = "internal/joblease"
 	memberid   = "internal/memberid"
 	waitgroup  = "internal/waitgroup"
 	patience   = "internal/patience"
@@ -143,13 +144,13 @@ var layers = map[string]layer{
 		never:   []string{"net/http", "os", "log", "log/slog"},
 	},
 	"client": {
-		inside:  []string{"api", patience, socket, textfile, tooold, usertoken, waitgroup},
+		inside:  []string{"api", joblease, patience, socket, textfile, tooold, usertoken, waitgroup},
 		outside: []string{jsonv2, "github.com/coder/websocket", "golang.org/x/text/unicode/norm", xsys},
 		never:   []string{"log"},
 	},
 	"cmd/lockctl": {
 		inside: []string{"internal/buildinfo", "api", "client", "internal/auditlog",
-			atomicfile, backup, patience, socket, textfile, tooold},
+			atomicfile, backup, joblease, patience, socket, textfile, tooold},
 		outside: []string{cli, "github.com/mattn/go-runewidth", "golang.org/x/term", xsys},
 		never:   []string{"log"},
 	},
@@ -167,7 +168,7 @@ var layers = map[string]layer{
 	ctl + "lazyregexp": {never: []string{"log", "net"}},
 	ctl + "run": {
 		inside: []string{"api", "client", ctl + "why", ctl + "advice", ctl + "lockenv", ctl + "supervise",
-			ctl + "render", ctl + "locks", ctl + "exit", patience},
+			ctl + "render", ctl + "locks", ctl + "exit", joblease, patience},
 		outside: []string{xsys},
 		never:   []string{"log"},
 	},

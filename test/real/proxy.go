@@ -79,6 +79,9 @@ func (p *Proxy) Stall(stalled bool) { p.stalled.Store(stalled) }
 // even if the other side closes. The proxy still accepts new ones, and they are silent, too.
 func (p *Proxy) Drop() { p.dropping.Store(true) }
 
+// Mend ends Drop. A connection that has lost bytes stays silent, as behind a firewall that has forgotten it.
+func (p *Proxy) Mend() { p.dropping.Store(false) }
+
 // Refuse closes each new connection as soon as it is accepted, until Refuse(false).
 func (p *Proxy) Refuse(refusing bool) { p.refusing.Store(refusing) }
 
@@ -174,9 +177,13 @@ func (p *Proxy) carry(from, to net.Conn) {
 			}
 		}
 	})
-	failed := false
+	failed, hasGap := false, false
 	for x := range pieces {
-		if !failed && p.deliver(x, to) != nil {
+		if failed || hasGap {
+			continue
+		}
+		Pause(p.ctx, time.Until(x.due))
+		if hasGap = p.dropping.Load(); !hasGap && p.deliver(x, to) != nil {
 			failed = true
 			_ = from.Close() // ends the reader
 		}
@@ -184,13 +191,9 @@ func (p *Proxy) carry(from, to net.Conn) {
 	reader.Wait()
 }
 
-// deliver writes a piece when it is due. A stall lets one byte through, so that the receiver
+// deliver writes a piece. A stall lets one byte through, so that the receiver
 // waits in the middle of a frame.
 func (p *Proxy) deliver(x piece, to io.Writer) error {
-	Pause(p.ctx, time.Until(x.due))
-	if p.dropping.Load() {
-		return nil
-	}
 	if p.stalled.Load() {
 		if _, err := to.Write(x.bytes[:1]); err != nil {
 			return err

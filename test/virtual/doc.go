@@ -6,7 +6,7 @@
 // and failing stores, killed processes, crashes that forget what was not synced, restarts, leader
 // transfers and snapshots. Several clients use the HTTP API, and a checker compares
 // every answer with all answers before it. progress_test.go leaves a majority of three or five voters
-// unharmed, and checks that it serves while the faults last.
+// unharmed, and checks that it serves while the faults last, and that jobs keep their locks.
 //
 // A seed chooses the faults and what each client does. It does not choose how
 // goroutines interleave, nor raft's election timeouts. So a seed that failed once may

@@ -4,14 +4,12 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"net/http"
 	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"lockd/api"
 	"lockd/cluster"
 	"lockd/fsm/membership"
 	"lockd/internal/memberid"
@@ -20,7 +18,6 @@ import (
 const (
 	// The promise of docs/GUARANTEES.md: progressTime, and the fsyncs of an election and of a command.
 	progressTime, progressSyncs = 10 * time.Second, electionSyncs + 4
-	defaultTTL                  = 15 * time.Second
 	// It allows one more election if the first is won by a voter whose fsyncs can exceed verySlowSync.
 	electionTime, electionSyncs = 2 * time.Second, 7
 	verySlowSync                = 2 * time.Second
@@ -88,12 +85,17 @@ type round struct {
 	// served is when a command last succeeded, or the last fault began.
 	served  time.Time
 	longest time.Duration
+	// succeeded and longestGap are the same, but a fault does not begin them anew.
+	succeeded  time.Time
+	longestGap time.Duration
 	// slowSyncs has the slowest fsync of each of the others whose disk is slow.
 	slowSyncs map[string]time.Duration
 }
 
 func emptyRound(w *world) *round {
-	return &round{world: w, ended: make(chan struct{}), slowSyncs: make(map[string]time.Duration)}
+	return &round{
+		world: w, ended: make(chan struct{}), slowSyncs: make(map[string]time.Duration), succeeded: time.Now(),
+	}
 }
 
 // newRound chooses the healthy members at random.
@@ -126,15 +128,13 @@ func (r *round) run() time.Duration {
 	if r.isOver() {
 		return 0
 	}
-	session := r.openSession(r.healthy[0], defaultTTL)
-	if session == nil {
-		r.violated("no session, and nothing is broken")
-		return 0
-	}
+	jobs := []*job{r.startJob(defaultTTL, r.network.dial), r.startJob(longTTL, r.network.dial)}
 	r.setHealthy(false)
 	r.burdenTheHealthy()
 	r.begins("the round")
-	r.running.Go(func() { r.keepSession(session) })
+	for _, j := range jobs {
+		r.running.Go(func() { r.watchJob(j) })
+	}
 	r.running.Go(r.watch)
 	for i := range r.members {
 		r.running.Go(func() { r.sendCommands(i) })
@@ -204,7 +204,7 @@ func (r *round) sendCommands(node int) {
 	for r.pause(500 * time.Millisecond) {
 		if r.serves(r.node(node), patience) {
 			r.mu.Lock()
-			r.served = time.Now()
+			r.served, r.succeeded = time.Now(), time.Now()
 			r.mu.Unlock()
 		}
 	}
@@ -214,7 +214,7 @@ func (r *round) watch() {
 	for r.pause(monitorInterval) {
 		r.mu.Lock()
 		waited, limit := time.Since(r.served), r.outageLimit()
-		r.longest = max(r.longest, waited)
+		r.longest, r.longestGap = max(r.longest, waited), max(r.longestGap, time.Since(r.succeeded))
 		r.mu.Unlock()
 		if waited > limit {
 			r.violated("%v are healthy, and no command has succeeded for %v", r.healthy, waited)
@@ -229,20 +229,6 @@ func (r *round) outageLimit() time.Duration {
 		limit += electionTime + electionSyncs*r.sync
 	}
 	return limit
-}
-
-// keepSession renews a session as the clients do: after a third of its TTL, and at the next node if that fails.
-func (r *round) keepSession(l *lease) {
-	renewed := time.Now()
-	for i := 0; r.pause(max(100*time.Millisecond, time.Until(renewed.Add(defaultTTL/3)))); i++ {
-		a := r.send(r.node(i), http.MethodPost, "/v1/sessions/"+l.id+"/keepalive", nil, time.Second)
-		if a.code == api.CodeSessionNotFound || time.Since(renewed) > defaultTTL {
-			r.violated("%v are healthy, and a holder loses its lock: %s", r.healthy, a.code)
-		}
-		if r.checker.kept(l, a.sent, a.ok()); a.ok() {
-			renewed = a.sent
-		}
-	}
 }
 
 // breakOthers gives each of the others one or two faults.

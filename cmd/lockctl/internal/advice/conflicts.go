@@ -92,9 +92,9 @@ func NotReleased(ctx context.Context, cluster *client.Client, run string, give a
 	case ok && refused.Problem.Code == api.CodeNotHeld:
 		return name + " was not released: " + whyKept(ctx, cluster, run, give, &refused.Problem)
 	case errors.Is(err, client.ErrOutcomeUnknown):
-		return fmt.Sprintf("%s may have been released: %v", name, err)
+		return fmt.Sprintf("%s may have been released: %s", name, render.ErrorText(err))
 	}
-	return fmt.Sprintf("%s was not released: %v", name, err)
+	return fmt.Sprintf("%s was not released: %s", name, render.ErrorText(err))
 }
 
 // NotExtended says why run has no hold on ref whose end could be moved.

@@ -27,7 +27,7 @@ func ExplainIn(command string, err error) string {
 		return ""
 	}
 	// Usage errors begin with the command. Each message begins with "lockctl: " anyway.
-	text := strings.TrimLeft(strings.TrimPrefix(err.Error(), "lockctl"), ": ")
+	text := strings.TrimLeft(strings.TrimPrefix(render.ErrorText(err), "lockctl"), ": ")
 	switch {
 	case isOwn && own.Code == exit.Usage:
 		return text + "\nTry: " + command + " --help"
@@ -94,7 +94,7 @@ func Refusal(out *render.Printer, err error) error {
 	}
 	text := RefusalText(err)
 	if code == exit.Denied && refused.Problem.User == "" && !errors.As(err, new(*explainedError)) {
-		text = err.Error() // each node, or a proxy before it, may say something else
+		text = render.ErrorText(err) // each node, or a proxy before it, may say something else
 	}
 	return exit.With(code, errors.New(text))
 }
@@ -156,7 +156,7 @@ func refusedFlag(p *api.Problem) string {
 // ProfileFailed adds what to do to an error of client.Profile.
 func ProfileFailed(err error) error {
 	if errors.Is(err, client.ErrConfig) {
-		return exit.Usagef("--node: %v", err)
+		return exit.Usagef("--node: %w", err)
 	}
 	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Problem.Code == api.CodeNotFound {
 		return fmt.Errorf("%w\nlockd 0.1.0 does not support profiling: upgrade the node", err)

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"lockd/api"
@@ -35,6 +36,12 @@ type Printer struct {
 // Say tells the user something, on stderr. The text may contain names that others have chosen, so it
 // cannot bring colours. A verdict before the first colon gets its own.
 func (p *Printer) Say(format string, args ...any) {
+	args = slices.Clone(args)
+	for i, arg := range args {
+		if err, ok := arg.(error); ok {
+			args[i] = ErrorText(err)
+		}
+	}
 	text := JoinFunc(strings.Split(fmt.Sprintf(format, args...), "\n"), "\n", Printable)
 	verdict, _, _ := strings.Cut(text, ":")
 	fmt.Fprintln(p.Stderr, "lockctl:", p.ErrScreen.Paint(Colours[verdict], verdict)+text[len(verdict):])

@@ -12,8 +12,6 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"lockd/api"
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
@@ -22,14 +20,11 @@ import (
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 	"lockd/cmd/lockctl/internal/supervise"
+	"lockd/internal/joblease"
 )
 
 // errParentEnded is the cause of a context that --with-parent has cancelled.
 var errParentEnded = exit.With(exit.Signal+int(syscall.SIGHUP), errors.New("the process that started lockctl has ended (--with-parent)"))
-
-// errOverdue says why the supervisor has killed CMD although the lease still lasts.
-var errOverdue = errors.New("lockctl was paused or got no processor time for most of --ttl, " +
-	"so its supervisor process had to treat the lock as lost. Choose a longer --ttl")
 
 // execution is one "lockctl run".
 type execution struct {
@@ -38,14 +33,17 @@ type execution struct {
 	// waitUntil is the end of --wait; zero without a limit.
 	waitUntil time.Time
 	status    *statusFile
+	warnings  *clientWarnings
 	cluster   *client.Client
 	guard     *client.Guard
 	grantedAt time.Time
 	// parent is nil without --with-parent.
 	parent *supervise.Caller
-	// mustExpire says that a failure may not have reached the cluster. Closing the session would then
-	// release a lock that is to be kept, and its expiry keeps it.
+	// mustExpire says that the session must not be closed: lockctl has waited long enough, or a failure may not
+	// have reached the cluster. Closing would then release a lock that is to be kept, and its expiry keeps it.
 	mustExpire bool
+	// isUnreleased says that the release has failed, and that the user knows.
+	isUnreleased bool
 	// isNested says that the acquire names an outer run.
 	isNested bool
 }
@@ -54,7 +52,7 @@ type execution struct {
 // CMD's if the lock lasted. With Inside, CMD may replace this process, and Execute does not return.
 func Execute(ctx context.Context, host Host, o *Options) error {
 	supervise.Survive(syscall.SIGPIPE) // the reader of stderr may go away, and the lock must still be released
-	x := &execution{Host: host, Options: o, status: newStatusFile(o)}
+	x := &execution{Host: host, Options: o, status: newStatusFile(o), warnings: &clientWarnings{out: host.Out}}
 	if !o.WaitForever {
 		x.waitUntil = time.Now().Add(o.Wait)
 	}
@@ -93,9 +91,9 @@ func (x *execution) lockAndRun(ctx context.Context) error {
 	x.cluster, err = x.Connect(func(config *client.Config) {
 		config.Name = x.program() // others see who works under the lock
 		config.TTL = x.TTL
-		config.Margin = min(x.killAfterLoss()+x.killMargin(), x.TTL/2)
+		config.Margin = x.margin()
 		config.PlainHTTP = false
-		config.Logger = slog.New(slog.NewTextHandler(x.Out.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
+		config.Logger = slog.New(x.warnings)
 	})
 	if err != nil {
 		return err
@@ -150,9 +148,9 @@ func (x *execution) closeSession(ctx context.Context) {
 	if x.mustExpire {
 		return
 	}
-	ctx, cancel := forCleanup(ctx, maxCleanupTime)
+	ctx, cancel := forCleanup(ctx, DefaultTimeout, maxCleanupTime)
 	defer cancel()
-	if err := x.cluster.Close(ctx); err != nil {
+	if err := x.cluster.Close(ctx); err != nil && !x.isUnreleased {
 		x.Out.Say("%v", err)
 	}
 }
@@ -180,7 +178,7 @@ func (x *execution) runLocked(ctx context.Context, process *supervise.Process) e
 	err := process.Start(ctx, x.processConfig())
 	if errors.Is(err, supervise.ErrNoTimeLeft) {
 		x.status.lost(client.ErrLeaseExpired)
-		x.Out.Say("%s was not started, because the lock was already lost: %v", x.Command[0], client.ErrLeaseExpired)
+		x.sayLoss(x.Command[0]+" was not started, because the lock was already lost", client.ErrLeaseExpired, "")
 		return exit.Silent(exit.Lost)
 	}
 	if err != nil {
@@ -202,8 +200,8 @@ func (x *execution) runLocked(ctx context.Context, process *supervise.Process) e
 	}
 	if survivors != "" {
 		x.status.lost(x.guard.Err())
-		x.Out.Say("the lock was lost: %v. lockctl cannot stop these, and they keep running without the lock: %s",
-			x.guard.Err(), survivors)
+		x.sayLoss("the lock was lost", x.guard.Err(),
+			"lockctl cannot stop these, and they keep running without the lock: "+survivors)
 		return exit.Silent(exit.Lost)
 	}
 	outcome := process.Outcome()
@@ -299,7 +297,7 @@ func (x *execution) processConfig() supervise.Config {
 		Policy: x.Policy, Say: x.Out.Say, Holds: "the lock", Verbose: x.Verbose || x.Out.ErrScreen.Width > 0,
 	}
 	if !x.ContinueWhenLost {
-		config.TimeLeft = func() time.Duration { return x.guard.Lease() - x.killMargin() }
+		config.TimeLeft = func() time.Duration { return x.guard.Lease() - joblease.KillMargin(x.TTL) }
 	}
 	return config
 }
@@ -343,7 +341,7 @@ func (x *execution) awaitEnd(process *supervise.Process) endReason {
 			if !x.ContinueWhenLost {
 				return lockLost
 			}
-			x.Out.Say("the lock was lost, but %s continues: %v", x.Command[0], x.guard.Err())
+			x.sayLoss("the lock was lost, but "+x.Command[0]+" continues", x.guard.Err(), "")
 			lost = nil
 		}
 	}
@@ -364,24 +362,4 @@ func (x *execution) stop(process *supervise.Process, why endReason) (survivors s
 	case <-x.guard.Context().Done():
 		return process.Abort(x.killAfterLoss())
 	}
-}
-
-// lost says that the lock was lost and what happened to CMD.
-func (x *execution) lost(killed bool) error {
-	cause := x.guard.Err()
-	x.status.lost(cause)
-	signal := x.StopSignal
-	if killed {
-		signal = unix.SIGKILL
-	}
-	text := fmt.Sprintf("%s was ended by %s because the lock was lost: %v", x.Command[0], unix.SignalName(signal), cause)
-	if errors.Is(cause, client.ErrLeaseExpired) {
-		if margin := int64(*x.status.MarginMS); margin > 0 {
-			text += fmt.Sprintf(". It ended %s before another run could get the lock", render.Span(margin))
-		} else {
-			text += fmt.Sprintf(". That was late: another run may have held the lock for %s", render.Span(-margin))
-		}
-	}
-	x.Out.Say("%s", text)
-	return exit.Silent(exit.Lost)
 }

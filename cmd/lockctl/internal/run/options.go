@@ -12,6 +12,7 @@ import (
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 	"lockd/cmd/lockctl/internal/supervise"
+	"lockd/internal/joblease"
 )
 
 // Options say what to lock and what to run. Most are the flags of the same names. The caller checks
@@ -34,6 +35,8 @@ type Options struct {
 	Wait, TTL, Timeout, MaxHold                                time.Duration
 	WaitForever, Inside, ContinueWhenLost, Verbose, WithParent bool
 	ExitCodeIfOccupied                                         int
+	// HasOwnTimeout says that the user has chosen Timeout.
+	HasOwnTimeout bool
 	// Where is nil unless ClientOptions select resources below the one name, with these conditions.
 	Where []string
 	// IsHotfix says that ClientOptions contain --through.
@@ -68,20 +71,11 @@ func (o *Options) program() string {
 	return name
 }
 
-// killMargin is how long before the end of the lease KILL is sent.
-func (o *Options) killMargin() time.Duration { return max(MinKillMargin, o.TTL/20) }
+// killAfterLoss is KillAfter for a job that has lost its lock.
+func (o *Options) killAfterLoss() time.Duration { return joblease.KillAfterLoss(o.TTL, o.KillAfter) }
 
-// DefaultKillAfter returns the time between the first signal and KILL for a lease of ttl.
-func DefaultKillAfter(ttl time.Duration) time.Duration { return min(supervise.DefaultKillAfter, ttl/4) }
-
-// killAfterLoss is KillAfter for a job that has lost its lock. That time is taken from the end of the lease.
-// If KillAfter does not fit, the default applies: with more, a short outage would cost the job its lock.
-func (o *Options) killAfterLoss() time.Duration {
-	if o.KillAfter > o.TTL/2-MinKillMargin {
-		return DefaultKillAfter(o.TTL)
-	}
-	return o.KillAfter
-}
+// margin is how long before the end of the lease the job is stopped.
+func (o *Options) margin() time.Duration { return joblease.Margin(o.TTL, o.KillAfter) }
 
 // hasSlots reports whether CMD gets LOCKD_SLOT.
 func (o *Options) hasSlots() bool { return o.Kind == locks.Key || o.Limit > 0 }

@@ -3,7 +3,6 @@ package run
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -63,25 +62,23 @@ func (x *execution) previousFailure() string {
 
 // release returns false if the lock had been lost before. f is nil unless CMD has failed.
 func (x *execution) release(ctx context.Context, f *failure) bool {
-	ctx, cancel := forCleanup(ctx, maxReleaseTime)
-	defer cancel()
 	names, _ := x.grants()
+	wasHeld := x.guard.Err() == nil
 	var notes []string
 	if f == nil && x.mayMissSuccess() {
-		notes = advice.Release{Kind: x.Kind, Names: names, Run: x.RunID, NamesSession: true}.Notes(ctx, x.cluster)
+		notes = advice.Release{Kind: x.Kind, Names: names, Run: x.RunID, NamesSession: true}.
+			Notes(context.WithoutCancel(ctx), x.cluster)
 	}
-	err := x.guard.Fail(ctx, f.cause())
+	err := x.persist(ctx, func(ctx context.Context) error { return x.guard.Fail(ctx, f.cause()) })
+	hasExpiredSince := wasHeld && errors.Is(err, client.ErrLeaseExpired)
 	switch {
-	case errors.Is(err, client.ErrLost):
+	case errors.Is(err, client.ErrLost) && !hasExpiredSince:
 		x.status.lost(err)
-		x.Out.Say("%s has ended, but the lock had already been lost: %v", x.Command[0], err)
+		x.sayLoss(x.Command[0]+" has ended, but the lock had already been lost", err, "")
 		return false
 	case err != nil:
-		x.mustExpire = x.KeepOnFailure > 0 && f != nil && f.counts
-		x.Out.Say("%v", fmt.Errorf("the lock could not be released and stays until its lease ends: %w", err))
-		if f == nil {
-			x.Out.Say("%s has succeeded, but possibly no success is recorded, so the job may run again", x.Command[0])
-		}
+		x.mustExpire = x.mustExpire || x.KeepOnFailure > 0 && f != nil && f.counts
+		x.sayUnreleased(err, f == nil)
 	case x.KeepOnFailure > 0 && f != nil && f.counts:
 		x.status.Kept = true
 		x.Out.Say("%s, so %s is kept for %v. A retry with --run-id %s takes it over, and this releases it: %s",
@@ -109,7 +106,7 @@ func (x *execution) mayMissSuccess() bool {
 
 // sayIfKeptAgain reports whether CMD was a retry, so that an earlier failure still keeps one of the names.
 func (x *execution) sayIfKeptAgain(ctx context.Context, names []string) bool {
-	ctx, cancel := context.WithTimeout(ctx, maxCleanupTime)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), DefaultTimeout)
 	defer cancel()
 	state, err := x.cluster.RunGet(ctx, x.RunID, client.Most(locks.MaxRead))
 	if err != nil {
@@ -128,10 +125,8 @@ func (x *execution) sayIfKeptAgain(ctx context.Context, names []string) bool {
 // abandon gives up the lock of a CMD that has neither failed nor succeeded, by closing the session. That works
 // at every level.
 func (x *execution) abandon(ctx context.Context) {
-	ctx, cancel := forCleanup(ctx, maxReleaseTime)
-	defer cancel()
-	if err := x.cluster.Close(ctx); err != nil {
-		x.Out.Say("the lock could not be released and stays until its lease ends: %v", err)
+	if err := x.persist(ctx, x.cluster.Close); err != nil {
+		x.sayUnreleased(err, false)
 		return
 	}
 	x.status.released()
@@ -139,7 +134,7 @@ func (x *execution) abandon(ctx context.Context) {
 
 // giveUp tells the cluster of the failure after a loss, because the run may still hold some of its names.
 func (x *execution) giveUp(ctx context.Context) {
-	ctx, cancel := forCleanup(ctx, maxCleanupTime)
+	ctx, cancel := forCleanup(ctx, DefaultTimeout, maxCleanupTime)
 	defer cancel()
 	err := x.guard.Fail(ctx, x.failure(exit.Lost, "was ended, because its lock was lost").cause())
 	x.mustExpire = x.KeepOnFailure > 0 && !errors.Is(err, client.ErrLost)

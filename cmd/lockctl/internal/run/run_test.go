@@ -57,7 +57,7 @@ func TestALockedFileRefusesTheRunBeforeItAsksTheCluster(t *testing.T) {
 func TestCleanupOutlastsASignalButNotASilentCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, interrupt := context.WithCancel(t.Context())
-		cleanup, cancel := forCleanup(ctx, maxReleaseTime)
+		cleanup, cancel := forCleanup(ctx, DefaultTimeout, maxReleaseTime)
 		defer cancel()
 		began := time.Now()
 		interrupt()

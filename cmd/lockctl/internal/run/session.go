@@ -16,6 +16,7 @@ import (
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/lockenv"
 	"lockd/cmd/lockctl/internal/render"
+	"lockd/internal/joblease"
 	"lockd/internal/patience"
 )
 
@@ -33,8 +34,8 @@ type Keeper struct {
 // that was sent at sent.
 func (k *Keeper) Keep(ctx context.Context, first *api.SessionKept, sent time.Time) error {
 	ttl, lost, isOverdue := time.Duration(first.TTLMS)*time.Millisecond, first.Lost, false
-	pause := min(ttl/3, maxKeepalivePause)
-	look := time.NewTicker(min(ttl/10, time.Second))
+	pause, timeout := min(joblease.RenewEvery(ttl), maxKeepalivePause), min(ttl/3, maxKeepalivePause)
+	look := time.NewTicker(min(pause/4, time.Second))
 	defer look.Stop()
 	var closed chan error // nil while the owner runs
 	for {
@@ -54,7 +55,7 @@ func (k *Keeper) Keep(ctx context.Context, first *api.SessionKept, sent time.Tim
 		if elapsed(sent, now) < pause {
 			continue
 		}
-		attempt, cancel := context.WithTimeout(ctx, max(pause, time.Second))
+		attempt, cancel := context.WithTimeout(joblease.Mark(ctx), max(timeout, time.Second))
 		kept, err := k.Cluster.SessionKeepalive(attempt, k.Session)
 		cancel()
 		switch isLate := elapsed(sent, time.Now()) >= ttl; {
@@ -69,7 +70,8 @@ func (k *Keeper) Keep(ctx context.Context, first *api.SessionKept, sent time.Tim
 		case errors.Is(err, client.ErrSessionNotFound):
 			return exit.With(exit.Lost, fmt.Errorf("session %s has expired: its locks are lost", k.Session))
 		case isLate && !isOverdue && ctx.Err() == nil:
-			k.Out.Say("session %s was not renewed for %v, so its locks may be lost: %v", k.Session, ttl, err)
+			k.Out.Say("session %s was not renewed for its --ttl of %v, so its locks may be lost: %v",
+				k.Session, ttl, err)
 			isOverdue = true
 		}
 	}

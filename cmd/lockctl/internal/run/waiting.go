@@ -15,6 +15,7 @@ import (
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 	"lockd/cmd/lockctl/internal/why"
+	"lockd/internal/joblease"
 )
 
 // acquire waits for the lock. Without --wait it fails early if the cluster does not answer:
@@ -34,7 +35,7 @@ func (x *execution) acquire(ctx context.Context) (*client.Guard, error) {
 		defer cancel()
 	}
 	stopNotices := why.Notify(ctx, x.sayWaiting, x.notice)
-	guard, err := x.lockNames(ctx, options)
+	guard, err := x.lockNames(joblease.Mark(ctx), options)
 	stopNotices()
 	refused, ok := errors.AsType[*client.Error](err)
 	switch {
@@ -47,6 +48,10 @@ func (x *execution) acquire(ctx context.Context) (*client.Guard, error) {
 		return nil, exit.With(exit.Failed, err)
 	case errors.As(context.Cause(ctx), new(exit.Interrupted)):
 		return nil, context.Cause(ctx) // the end of the session withdraws the request
+	case errors.Is(err, client.ErrLeaseExpired): // only --latest does not queue again
+		because, remedy := x.whyLost(client.ErrLeaseExpired)
+		return nil, exit.With(exit.Code(ctx, err),
+			fmt.Errorf("%s did not run, because its place in the queue was lost: %s%s", x.Command[0], because, remedy))
 	}
 	return guard, err
 }

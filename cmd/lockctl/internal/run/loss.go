@@ -1,0 +1,73 @@
+package run
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"lockd/client"
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/render"
+)
+
+// errOverdue says why the supervisor has killed CMD although the lease still lasts.
+var errOverdue = errors.New("lockctl was paused or got no processor time for most of --ttl, " +
+	"so its supervisor process had to treat the lock as lost. Choose a longer --ttl")
+
+// lost says that the lock was lost and what happened to CMD.
+func (x *execution) lost(killed bool) error {
+	cause := x.guard.Err()
+	x.status.lost(cause)
+	signal := x.StopSignal
+	if killed {
+		signal = unix.SIGKILL
+	}
+	end := ""
+	switch margin := int64(*x.status.MarginMS); {
+	case !errors.Is(cause, client.ErrLeaseExpired):
+	case margin > 0:
+		end = "It ended " + render.Span(margin) + " before another run could get the lock"
+	default:
+		end = "That was late: another run may have held the lock for " + render.Span(-margin)
+	}
+	x.sayLoss(fmt.Sprintf("%s was ended by %s because the lock was lost", x.Command[0], unix.SignalName(signal)),
+		cause, end)
+	return exit.Silent(exit.Lost)
+}
+
+// sayLoss says what has happened and why. more is another sentence, or empty.
+func (x *execution) sayLoss(what string, cause error, more string) {
+	because, remedy := x.whyLost(cause)
+	if more != "" {
+		because += ". " + more
+	}
+	x.Out.Say("%s: %s%s", what, because, remedy)
+}
+
+// whyLost explains an error that wraps client.ErrLost. remedy is empty, or begins a new line.
+func (x *execution) whyLost(cause error) (because, remedy string) {
+	for _, known := range []error{client.ErrTaken, client.ErrSessionEnded} {
+		if errors.Is(cause, known) {
+			return strings.TrimPrefix(known.Error(), client.ErrLost.Error()+": "), ""
+		}
+	}
+	remedy = "\nTo survive a longer %s, choose a --ttl above " + ttlText(x.TTL)
+	switch {
+	case !errors.Is(cause, client.ErrLeaseExpired):
+		return render.ErrorText(cause), ""
+	case x.warnings.isRefusedSince(time.Now().Add(-x.TTL)):
+		return "the cluster refused to renew it within --ttl " + ttlText(x.TTL), ""
+	case !strings.HasSuffix(cause.Error(), client.ErrLeaseExpired.Error()): // the client has added the pause
+		return "this process was paused or got no processor time, and could not renew it", fmt.Sprintf(remedy, "pause")
+	}
+	return fmt.Sprintf("the cluster did not respond for %v", (x.TTL - x.margin()).Round(100*time.Millisecond)),
+		fmt.Sprintf(remedy, "outage")
+}
+
+// ttlText returns ttl as users write it.
+func ttlText(ttl time.Duration) string {
+	return strings.NewReplacer("h0m0s", "h", "m0s", "m").Replace(ttl.String())
+}

@@ -1,0 +1,139 @@
+package jobs
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"lockd/test/real"
+)
+
+var crowdSize = flag.Int("crowd", 1000, "the number of jobs of BenchmarkRunningJobs; each needs about 10 MB")
+
+// A crowd is many jobs of one user and one address, on a cluster with TLS.
+type crowd struct {
+	b       *testing.B
+	cluster *real.Cluster
+	exited  []<-chan struct{}
+}
+
+// startCrowd returns when all jobs hold their locks.
+func startCrowd(b *testing.B, c *real.Cluster, size int) *crowd {
+	all := &crowd{b: b, cluster: c}
+	user := c.AddUser("ci", "lock jobs")
+	for i := range size {
+		cmd := exec.Command(binaries.Lockctl(), "run", "--credentials", user, "--addr", c.URLs(),
+			fmt.Sprint("jobs/", i), "--", "sh", "-c", "echo; exec sleep 3600")
+		output, err := cmd.StdoutPipe()
+		if err != nil {
+			b.Fatal(err)
+		}
+		exited, err := real.Spawn(cmd)
+		if err != nil {
+			b.Fatal(err)
+		}
+		b.Cleanup(func() {
+			_ = cmd.Process.Signal(syscall.SIGTERM) // it may have been stopped
+			<-exited
+		})
+		if _, err := output.Read(make([]byte, 1)); err != nil {
+			b.Fatalf("job %d has not started: %v", i, err)
+		}
+		all.exited = append(all.exited, exited)
+	}
+	return all
+}
+
+func (c *crowd) stopped() (count int) {
+	for _, exited := range c.exited {
+		select {
+		case <-exited:
+			count++
+		default:
+		}
+	}
+	return count
+}
+
+// sum adds up the metrics of the nodes whose names and labels match the pattern.
+func (c *crowd) sum(pattern string, nodes ...*real.Node) (total float64) {
+	for _, n := range nodes {
+		_, body := n.Get("/metrics")
+		found := regexp.MustCompile(`(?m)^`+pattern+` (\S+)$`).FindAllSubmatch(body, -1)
+		if found == nil && !strings.Contains(pattern, "429") {
+			c.b.Fatalf("%s has no metric %s", n.Name, pattern)
+		}
+		for _, match := range found {
+			value, _ := strconv.ParseFloat(string(match[1]), 64) // the format of Prometheus
+			total += value
+		}
+	}
+	return total
+}
+
+// BenchmarkRunningJobs measures what the renewals of default jobs cost. One operation is a second.
+func BenchmarkRunningJobs(b *testing.B) {
+	c := real.Found(b, binaries)
+	all := startCrowd(b, c, *crowdSize)
+	real.Pause(b.Context(), 15*time.Second) // a client may change to the leader after some requests
+	const cpu = "process_cpu_seconds_total"
+	leader, followers := c.Leader(), c.Followers()
+	leaderBefore, followersBefore := all.sum(cpu, leader), all.sum(cpu, followers...)
+	for b.Loop() {
+		real.Pause(b.Context(), time.Second)
+	}
+	percent := 100 / b.Elapsed().Seconds()
+	b.ReportMetric((all.sum(cpu, leader)-leaderBefore)*percent, "%CPU/leader")
+	b.ReportMetric((all.sum(cpu, followers...)-followersBefore)*percent/2, "%CPU/follower")
+	b.ReportMetric(all.sum("process_resident_memory_bytes", leader)/(1<<20), "MiB/leader")
+	refused := all.sum(`lockd_http_refused_total\{.*\}`, c.Nodes...) + all.sum(`lockd_\w+_total\{.*"429".*\}`, c.Nodes...)
+	b.ReportMetric(refused, "refusals")
+	if stopped := all.stopped(); stopped > 0 || refused > 0 {
+		b.Errorf("%d jobs were stopped, and %v requests refused", stopped, refused)
+	}
+}
+
+// BenchmarkSilentLeader counts the default jobs that are stopped if the leader falls silent on slow disks.
+// One operation is one cluster with ten jobs.
+func BenchmarkSilentLeader(b *testing.B) {
+	for _, sync := range []time.Duration{400 * time.Millisecond, 800 * time.Millisecond} {
+		b.Run(sync.String(), func(b *testing.B) {
+			stopped, longest := 0, time.Duration(0)
+			for b.Loop() {
+				c := real.NewClosed(b, binaries, 3)
+				for _, n := range c.Nodes {
+					n.Fsync = real.NewFsync(b)
+				}
+				c.StartAll()
+				all, leader := startCrowd(b, c, 10), c.Leader()
+				for _, n := range c.Nodes {
+					n.Fsync.Delay(sync)
+				}
+				real.Pause(b.Context(), 2*time.Second)
+				leader.Signal(syscall.SIGSTOP)
+				began := time.Now()
+				_ = os.Stdout
+				var others []*real.Node
+				for _, n := range c.Nodes { if n != leader { others = append(others, n) } }
+				c.Await(time.Minute, "leader", func() bool { real.Pause(b.Context(), 100*time.Millisecond); return others[0].Leads() || others[1].Leads() })
+				longest = max(longest, time.Since(began))
+				b.Log(time.Since(began))
+				real.Pause(b.Context(), time.Until(began.Add(12*time.Second)))
+				stopped += all.stopped()
+				for _, n := range c.Nodes {
+					n.Fsync.Delay(0)
+				}
+				leader.Kill()
+			}
+			b.ReportMetric(float64(stopped), "stopped")
+			b.ReportMetric(longest.Seconds(), "s/election")
+		})
+	}
+}
