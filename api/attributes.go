@@ -54,7 +54,7 @@ func (a *Attributes) SetThrough(refs []string) {
 
 // Failed has the fields by which a release says that the work has failed. They need level 3.
 type Failed struct {
-	// Failure says why, in at most MaxFailureBytes. The history and the next holder have it.
+	// Failure says why. The history and the next holder have it, as one line of at most MaxFailureBytes.
 	Failure string `json:"failure,omitzero"`
 	// NoKeep ends the holds in spite of their KeepOnFailure.
 	NoKeep bool `json:"no_keep,omitzero"`

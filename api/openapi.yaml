@@ -11,6 +11,8 @@ info:
     Requests are strict: an unknown field, a wrong type or a bad value is `400 invalid_request`, and the detail names the
     field. Later versions may add fields to responses, so ignore fields that you do not know.
 
+    Only status 200 grants a lock. 202 means that the request still waits, although some generated clients take it for a success.
+
     Every response has the headers Lockd-Node, Lockd-Index and Lockd-Request-Id, and Lockd-Leader if the node knows a
     leader. A client may choose the request id. Responses with status 429 and 503 have Retry-After. A header of more than 32 KiB,
     with cookies and tokens, is `431 header_too_large`.
@@ -2219,8 +2221,8 @@ components:
     RunId:
       type: string
       description: |
-        One execution of a program. Make a new id at each start. A run that asks again for what it holds gets it again, so two
-        programs with the same id do not exclude each other.
+        One use of a lock. Make a new id for each lock that you take, and reuse it only for the retries and the release of that
+        acquire. A run that asks again for what it holds gets it again, so threads or programs with the same id do not exclude each other.
       minLength: 1
       maxLength: 128
     SessionId: {type: string, minLength: 1}
@@ -2283,7 +2285,7 @@ components:
       type: object
       description: A release can say that the work has failed. This needs level 3
       properties:
-        failure: {$ref: '#/components/schemas/Failure'}
+        failure: {type: string, minLength: 1, description: Why the work has failed. The node makes one line of at most 256 bytes of it}
         no_keep: {type: boolean, description: Releases the hold despite its keep_on_failure}
         unfinished: {type: boolean, description: 'The job was cancelled or never began, so it counts as neither a success nor a failure (rule 29). Needs level 4'}
     PreviousFailure:
@@ -2484,6 +2486,8 @@ components:
     Hold:
       allOf: [{$ref: '#/components/schemas/HoldFields'}]
       unevaluatedProperties: false
+      properties:
+        ref: {$ref: '#/components/schemas/Reference', description: 'In a conflict, the reference of the hold. It may be above or below the one that was requested'}
     Wait:
       type: object
       description: A waiting request

@@ -70,6 +70,9 @@ type Once struct {
 
 // Hold is one run's hold on one name.
 type Hold struct {
+	// Ref is set in a Conflict. It is the reference of the hold, which may be above or below the one that was
+	// requested. Nodes before version 0.6.0 leave it out.
+	Ref string `json:"ref,omitzero"`
 	// User owns the run. It is absent without a token.
 	User string `json:"user,omitzero"`
 	// RunID is empty if the hold has ended, and a lock delay or MinHold keeps the name closed.

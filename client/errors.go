@@ -25,9 +25,6 @@ type Error struct {
 	RequestID string
 	// RetryAfter is how long the server asks the client to wait, or zero.
 	RetryAfter time.Duration
-
-	// trees has the references of the tree locks that are in the way, by token.
-	trees map[uint64]string
 }
 
 // Error returns the code and the reason. For ErrOccupied, it names the lock and its holder.
@@ -143,7 +140,7 @@ var (
 	ErrClosed = errors.New("client: closed")
 	// ErrUnreachable is wrapped by the error of a request that reached no node.
 	ErrUnreachable = errors.New("client: node not reached")
-	// ErrUnavailable says that no node served at the end of a wait that Wait or NoWait has limited.
+	// ErrUnavailable says that no node served at the end of a wait that Wait, NoWait or a deadline has limited.
 	// Errors that wrap it also wrap context.DeadlineExceeded.
 	ErrUnavailable = errors.New("client: unavailable: no node is serving")
 	// ErrRemoved says that an operator has taken a waiting request out of the queue. The message has
@@ -184,6 +181,8 @@ type unansweredError struct {
 	nodes nodeErrors
 	// mayBeApplied says that an attempt had an effect or may still have one.
 	mayBeApplied bool
+	// isQueued says that a node has reported the acquire as waiting, and that no attempt has failed since.
+	isQueued bool
 }
 
 var (

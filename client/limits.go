@@ -40,8 +40,8 @@ const (
 	// than it takes to leave a silent leader. Meanwhile the client checks in each servingPause.
 	outageTime   = 4 * time.Second
 	servingPause = time.Second
-	// lookupTimeout bounds the reads that only improve a message.
-	lookupTimeout = time.Second
+	// reportAhead is how long before its caller's deadline a waiting acquire learns that it is queued.
+	reportAhead = time.Second
 
 	// A session without locks stays open for its TTL, but for maxSessionIdle at most.
 	maxSessionIdle = time.Minute

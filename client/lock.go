@@ -23,7 +23,9 @@ import (
 //
 // The error wraps the one of ctx, an *Error such as ErrOccupied or ErrDeadlock,
 // ErrUnavailable or ErrClosed. A wrong option is an ErrInvalidRequest. If an operator takes
-// the call out of the queue, it fails with ErrRemoved and does not queue again.
+// the call out of the queue, it fails with ErrRemoved and does not queue again. After the deadline
+// of ctx, it also wraps ErrOccupied if the call was waiting in the queue, or ErrUnavailable if no node
+// had served it.
 func (c *Client) Lock(ctx context.Context, ref string, opts ...Option) (*Guard, error) {
 	return c.LockAll(ctx, []Ref{{Ref: ref}}, opts...)
 }
@@ -72,7 +74,7 @@ func (c *Client) acquire(ctx context.Context, r *lockRequest) (*Guard, error) {
 		return nil, fmt.Errorf("client: lock %v: %w", r, err)
 	}
 	c.dropContradictedLimit(r)
-	limited := ctx
+	limited, wasDone := ctx, ctx.Err() != nil
 	if r.waitLimited && !patience.IsSet(ctx) { // lockctl has a limit of its own
 		var stop func()
 		limited, stop = c.withOutageLimit(ctx, r.wait)
@@ -84,9 +86,11 @@ func (c *Client) acquire(ctx context.Context, r *lockRequest) (*Guard, error) {
 	if err == nil {
 		return guard, nil
 	}
-	if refusal, ok := errors.AsType[*Error](err); ok && isTableRefusal(err) {
-		c.nameTrees(ctx, refusal)
-	} else if ctx.Err() == nil && context.Cause(limited) == ErrUnavailable {
+	switch {
+	case isTableRefusal(err), wasDone, patience.IsSet(ctx):
+	case ctx.Err() != nil:
+		err = pastDeadline(err)
+	case context.Cause(limited) == ErrUnavailable:
 		err = unavailable(err)
 	}
 	return nil, fmt.Errorf("client: lock %v: %w", r, err)
@@ -265,14 +269,20 @@ type queueing struct {
 	// overdue is when the client stops waiting, or zero. The cluster counts the wait from the arrival
 	// of the request, and a new leader may start it again.
 	overdue time.Time
+	// report is when a node must say that the request is queued, shortly before the caller's deadline. It may be zero.
+	report time.Time
 }
 
 // poll returns how long a node may hold back its answer from now on.
 func (q queueing) poll() time.Duration {
-	if q.overdue.IsZero() {
-		return lockPoll
+	poll := lockPoll
+	if !q.overdue.IsZero() {
+		poll = min(max(time.Until(q.overdue), 0), poll)
 	}
-	return min(max(time.Until(q.overdue), 0), lockPoll)
+	if !q.report.IsZero() && time.Until(q.report) > minBackoff {
+		poll = min(time.Until(q.report), poll)
+	}
+	return poll
 }
 
 // acquired is the answer to an acquire of a key or of references.
@@ -285,6 +295,9 @@ func (s *session) sendAcquireOnce(ctx context.Context, r *lockRequest, wait time
 	var q queueing
 	if wait > 0 {
 		q = queueing{wait: wait, overdue: r.overdue}
+		if deadline, ok := ctx.Deadline(); ok && !patience.IsSet(ctx) {
+			q.report = deadline.Add(-min(time.Until(deadline)/2, reportAhead))
+		}
 	}
 	if r.isKey {
 		granted, err := command[api.KeyAcquired](ctx, s, "/v1/keys/acquire", q, func(once api.Once) any {

@@ -57,14 +57,17 @@ func (c *Client) checkServing() {
 	})
 }
 
-// unavailable returns the error of an acquire that withOutageLimit has cancelled. It keeps what was
+// unavailable returns the error of an acquire that no node has served in time. It keeps what was
 // wrong with each node. It is a timeout, and no context.Canceled: the caller has cancelled nothing.
 func unavailable(err error) error {
 	failed := unansweredError{}
 	if e, ok := errors.AsType[*unansweredError](err); ok {
 		failed = *e
 	}
-	failed.cause = errors.Join(context.DeadlineExceeded, ErrUnavailable)
+	if !errors.Is(failed.cause, context.DeadlineExceeded) {
+		failed.cause = context.DeadlineExceeded
+	}
+	failed.cause = errors.Join(failed.cause, ErrUnavailable)
 	if !failed.mayBeApplied && !errors.As(&failed, new(*Error)) {
 		failed.cause = errors.Join(failed.cause, ErrUnreachable)
 	}

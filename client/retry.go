@@ -95,6 +95,8 @@ func (c *Client) doAfterClose(ctx context.Context, r *call) (*wire.Response, err
 		if err != nil && ctx.Err() != nil {
 			failed.cause = ended(ctx)
 			failed.mayBeApplied = failed.mayBeApplied || mayBeApplied(r, err)
+			e, ok := errors.AsType[*wire.SendError](err)
+			failed.isQueued = ok && e.Queued
 			return nil, failed
 		}
 		o := c.judge(r, at, response, err)
@@ -263,7 +265,7 @@ func (c *Client) doUntilDecided(ctx context.Context, r *call) (*wire.Response, e
 		began := time.Now()
 		response, err := c.do(ctx, r)
 		if e, ok := errors.AsType[*unansweredError](err); ok && queued {
-			e.mayBeApplied = true
+			e.mayBeApplied, e.isQueued = true, e.isQueued || len(e.nodes) == 0
 		}
 		if err != nil || response.Status != http.StatusAccepted {
 			return response, err
@@ -275,7 +277,7 @@ func (c *Client) doUntilDecided(ctx context.Context, r *call) (*wire.Response, e
 			continue
 		}
 		if err := sleep(ctx, resumePause); err != nil {
-			return nil, &unansweredError{cause: err, mayBeApplied: true}
+			return nil, &unansweredError{cause: err, mayBeApplied: true, isQueued: true}
 		}
 	}
 }

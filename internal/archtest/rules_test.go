@@ -33,6 +33,7 @@ const (
 	memberid   = "internal/memberid"
 	waitgroup  = "internal/waitgroup"
 	patience   = "internal/patience"
+	refusal    = "internal/refusal"
 	setaside   = "internal/setaside"
 	socket     = "internal/unixsocket"
 	textfile   = "internal/textfile"
@@ -115,8 +116,8 @@ var layers = map[string]layer{
 		never:   []string{"log", "log/slog"},
 	},
 	"transport/httpapi/internal/operation": {
-		inside: []string{"api", "cluster", "fsm/access", "gate", attributes, "transport/httpapi/internal/admission",
-			"transport/httpapi/internal/problem", "transport/httpapi/internal/readmodel"},
+		inside: []string{"api", "cluster", "fsm/access", "gate", attributes, refusal,
+			"transport/httpapi/internal/admission", "transport/httpapi/internal/problem", "transport/httpapi/internal/readmodel"},
 		outside: []string{jsonv2},
 		never:   []string{"log", "log/slog"},
 	},
@@ -184,7 +185,7 @@ var layers = map[string]layer{
 	ctl + "health": {inside: []string{"api", "client", ctl + "render", ctl + "exit"}, never: []string{"log"}},
 	ctl + "advice": {
 		outside: []string{"github.com/xrash/smetrics"},
-		inside:  []string{"api", "client", ctl + "render", ctl + "locks", ctl + "exit", "fsm/access", tooold},
+		inside:  []string{"api", "client", ctl + "render", ctl + "locks", ctl + "exit", "fsm/access", refusal, tooold},
 		never:   []string{"log"},
 	},
 	ctl + "lockenv": {
@@ -192,7 +193,7 @@ var layers = map[string]layer{
 		never:  []string{"log"},
 	},
 	ctl + "render": {
-		inside:  []string{"api", "client", ctl + "locks"},
+		inside:  []string{"api", "client", ctl + "locks", refusal},
 		outside: []string{"github.com/mattn/go-runewidth", "golang.org/x/term"},
 		never:   []string{"log"},
 	},

@@ -51,9 +51,9 @@ func passesFreezes(x *trial) {
 	d.do(step{Do: "stops"}).want("stops " + both)
 	d.do(step{Do: "freezes", Names: []any{name, name + "/x"}, Options: options{"wait": 0}}).want("freezes " + both)
 	try(name, options{}).
-		want(`refused occupied .*db is below prod, which is frozen since 2.* until 2.*: no deploys \(and 1 more\).*`)
-	try(name, options{"through": "prod"}).want("refused occupied .*prod/db is frozen since 2.*: moving disks.*")
-	try("prod", options{"through": "prod", "tree": true}).want("refused occupied .*above prod/db, which is frozen.*")
+		want(`refused occupied .*prod is frozen: no deploys \(since 2.*, until 2.*; prod/db is frozen: moving.*`)
+	try(name, options{"through": "prod"}).want("refused occupied .*prod/db is frozen: moving disks .since 2.*")
+	try("prod", options{"through": "prod", "tree": true}).want("refused occupied .*prod/db is frozen.*")
 	try(name, options{"through": []string{"prod", name}}).want("held .*")
 	try("prod/cache", options{"outer_run_id": "another"}).want("refused occupied .*frozen.*")
 	try("prod/cache", options{"outer_run_id": "deploy"}).want("held .*")

@@ -159,6 +159,8 @@ func explainsRefusals(x *trial) {
 	explains(step{Names: []any{"printer"}, Key: true}, append(holder, "printer")...)
 	held(other.Lock(ctx, "stage", why, run, client.Tree()))
 	explains(step{Names: []any{"stage/shop"}}, append(holder, "tree", `stage([^/]|$)`)...)
+	d.do(step{Do: "lock", Names: []any{"plain"}, Options: options{"wait": 0, "tree": true}}).
+		want("refused occupied .*the tree plain contains plain/db, which is held by run run-7 .*")
 
 	token := held(other.Lock(ctx, "delayed")).Token()
 	_, err = x.admin.LockBreak(ctx, api.LockBreak{Ref: "delayed", Token: token, Reason: "test"})

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -21,6 +22,7 @@ import (
 	"time"
 
 	"lockd/api"
+	"lockd/test/badnode"
 	"lockd/test/real"
 )
 
@@ -45,9 +47,47 @@ type pageProgram struct {
 	tools []string
 	// work is the command of a program that runs one.
 	work []string
+	// caller is appended to a program that is only a function.
+	caller string
 	// token is that of a user, or empty.
 	token string
+	// wait is the longest wait in seconds, or empty.
+	wait string
 }
+
+// pythonCaller works until it reads a line. With a number, it has that many threads increment a counter instead.
+const pythonCaller = `
+import select, sys
+
+def increment():
+    global counter
+    for _ in range(25):
+        with locked(sys.argv[1]) as token:
+            seen = counter
+            time.sleep(0.01)
+            token()
+            counter = seen + 1
+            if counter == 20:
+                print("under way", flush=True)
+
+if len(sys.argv) > 2:
+    counter, threads = 0, [threading.Thread(target=increment) for _ in range(int(sys.argv[2]))]
+    for thread in threads:
+        thread.start()
+    for thread in threads:
+        thread.join()
+    sys.exit(print(counter))
+try:
+    with locked(sys.argv[1], float(os.getenv("LOCK_WAIT", 3600))) as token:
+        print("token", token(), flush=True)
+        while not select.select([sys.stdin], [], [], 0.1)[0]:
+            try:
+                token()
+            except LockError:
+                os._exit(79)  # the tests time the end of the work, and not that of the release
+except LockError as error:
+    sys.exit(str(error))
+`
 
 // pageBlocks returns the blocks of docs/HTTP.md: the examples with curl, and the programs to copy.
 func pageBlocks(t *testing.T) (examples, programs []real.Block) {
@@ -75,8 +115,7 @@ func pagePrograms(t *testing.T) []pageProgram {
 			file: "lock.sh", tools: []string{"bash", "curl"},
 			work: []string{"sh", "-c", `echo "token $LOCKD_FENCE"; read line`},
 		},
-		"python": {file: "lock.py", tools: []string{"python3"}},
-		"js":     {file: "lock.mjs", tools: []string{"node"}},
+		"python": {file: "lock.py", tools: []string{"python3"}, caller: pythonCaller},
 	}
 	var programs []pageProgram
 	for _, b := range blocks {
@@ -91,7 +130,7 @@ func pagePrograms(t *testing.T) []pageProgram {
 		}
 		delete(known, b.Language)
 		p.name, p.file = b.Language, filepath.Join(t.TempDir(), p.file)
-		if err := os.WriteFile(p.file, []byte(b.Text), 0o600); err != nil {
+		if err := os.WriteFile(p.file, []byte(b.Text+p.caller), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		if missing := p.missingTool(); missing != "" {
@@ -121,7 +160,7 @@ func (p *pageProgram) missingTool() string {
 func (p *pageProgram) start(t *testing.T, name, urls string) *holding {
 	t.Helper()
 	cmd := exec.Command(p.tools[0], append([]string{p.file, name}, p.work...)...)
-	cmd.Env = append(os.Environ(), "LOCKD_ADDR="+urls, "LOCKD_TOKEN="+p.token)
+	cmd.Env = append(os.Environ(), "LOCKD_ADDR="+urls, "LOCKD_TOKEN="+p.token, "LOCK_WAIT="+cmp.Or(p.wait, "3600"))
 	return start(t, cmd)
 }
 
@@ -191,7 +230,7 @@ func TestThePagesResponsesAreReal(t *testing.T) {
 	}
 	node := real.Start(t, binaries, 1).Leader()
 	sessionID := regexp.MustCompile(`s\d+-[0-9a-f]+`)
-	varying := regexp.MustCompile(sessionID.String() + `|[\d.]+|\s`)
+	varying := regexp.MustCompile(sessionID.String() + `|[\d.]+m?s\)|[\d.]+|\s`)
 	session := ""
 	for pair := range slices.Chunk(examples, 2) {
 		command := strings.ReplaceAll(pair[0].Text, "http://127.0.0.1:7420", node.URL)
@@ -309,6 +348,59 @@ func surviveLossOfLeader(t *testing.T, signal syscall.Signal) {
 		if got := k.lock(name); got.HolderCount > 0 {
 			t.Errorf("%s has not released the lock: %+v", name, got)
 		}
+	}
+}
+
+func TestThePagesFunctionExcludesThreadsWhileTheLeaderDies(t *testing.T) {
+	t.Parallel()
+	c := real.Start(t, binaries, 3)
+	leader := c.Leader()
+	urls := []string{leader.URL}
+	for _, n := range others(c, leader) {
+		urls = append(urls, n.URL)
+	}
+	for _, p := range pagePrograms(t) {
+		if p.caller == "" {
+			continue
+		}
+		p.work = []string{"4"}
+		h := p.hold(t, "counter", strings.Join(urls, ","))
+		leader.Kill()
+		if line := h.awaitLine(t); strings.TrimSpace(line) != "100" {
+			t.Errorf("100 increments have left the counter at %s%s", line, h.err)
+		}
+		h.finish(t)
+	}
+}
+
+// loseWaits has each wait end between two polls, so that the next poll begins it again.
+func loseWaits(t *testing.T, n *real.Node) string {
+	return badnode.Proxy(func(node http.Handler, w http.ResponseWriter, r *http.Request) {
+		response := httptest.NewRecorder()
+		node.ServeHTTP(response, r)
+		if response.Code == http.StatusAccepted {
+			real.Pause(r.Context(), 3*time.Second)
+		}
+		w.WriteHeader(response.Code)
+		_, _ = response.Body.WriteTo(w) // the program may have gone
+	})(t, n.URL)
+}
+
+func TestThePagesProgramsKeepTheirOwnDeadline(t *testing.T) {
+	t.Parallel()
+	c := real.Start(t, binaries, 1)
+	k, urls := newCaller(t, c), loseWaits(t, c.Nodes[0])
+	k.post(http.StatusOK, "/v1/locks/acquire", api.LockAcquire{Ref: "busy", RunID: "other"})
+	var waiting []*holding
+	for _, p := range pagePrograms(t) {
+		p.wait = "5"
+		waiting = append(waiting, p.start(t, "busy", urls))
+	}
+	for _, h := range waiting {
+		h.awaitLoss(t, time.Minute)
+	}
+	if left := k.lock("busy").Waiters; len(left) > 0 {
+		t.Errorf("these still wait: %+v", left)
 	}
 }
 

@@ -121,8 +121,15 @@ func BenchmarkSilentLeader(b *testing.B) {
 				began := time.Now()
 				_ = os.Stdout
 				var others []*real.Node
-				for _, n := range c.Nodes { if n != leader { others = append(others, n) } }
-				c.Await(time.Minute, "leader", func() bool { real.Pause(b.Context(), 100*time.Millisecond); return others[0].Leads() || others[1].Leads() })
+				for _, n := range c.Nodes {
+					if n != leader {
+						others = append(others, n)
+					}
+				}
+				c.Await(time.Minute, "leader", func() bool {
+					real.Pause(b.Context(), 100*time.Millisecond)
+					return others[0].Leads() || others[1].Leads()
+				})
 				longest = max(longest, time.Since(began))
 				b.Log(time.Since(began))
 				real.Pause(b.Context(), time.Until(began.Add(12*time.Second)))

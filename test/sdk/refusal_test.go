@@ -1,6 +1,7 @@
 package sdk
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -18,6 +19,7 @@ func TestARefusalSaysWhatIsInTheWay(t *testing.T) {
 	held := must[*client.Guard](t)
 	who := []client.Option{client.WithRun("job-9"), client.Reason("v42")}
 	held(c.Lock(ctx, "no/ref", who...))
+	held(c.Lock(ctx, "in/db", who...))
 	held(c.AcquireKey(ctx, "no/key", append(who, client.Limit(2))...))
 	held(c.Lock(ctx, "no/tree", append(who, client.Tree())...))
 	release(t, held(c.Lock(ctx, "no/window", client.MinHold(time.Hour))))
@@ -28,7 +30,7 @@ func TestARefusalSaysWhatIsInTheWay(t *testing.T) {
 	for must[*api.LockState](t)(c.LockGet(ctx, "no/queue")).WaiterCount == 0 {
 	}
 
-	holder := fmt.Sprintf(`held by run job-9 since 20\S+( as a tree lock)?, deployer@\S+ \(pid %d\): v42$`, os.Getpid())
+	holder := fmt.Sprintf(`held by run job-9 since 20\S+ \(\S+\), deployer@\S+ \(pid %d\): v42$`, os.Getpid())
 	for _, tc := range []struct {
 		err  error
 		want string
@@ -37,8 +39,9 @@ func TestARefusalSaysWhatIsInTheWay(t *testing.T) {
 		{errorOf(c.Lock(ctx, "no/ref", client.Wait(time.Millisecond*200))), "no/ref is " + holder},
 		{errorOf(c.AcquireKey(ctx, "no/key", client.NoWait())), "key no/key is " + holder},
 		{errorOf(c.TryLock(ctx, "no/tree/leaf")), "no/tree/leaf is below the tree no/tree, which is " + holder},
-		{errorOf(c.TryLock(ctx, "no/window")), "no/window is closed until 20"},
-		{errorOf(c.TryLock(ctx, "no/delay")), "no/delay is closed for the lock delay"},
+		{errorOf(c.TryLock(ctx, "in", client.Tree())), "the tree in contains in/db, which is " + holder},
+		{errorOf(c.TryLock(ctx, "no/window")), "no/window is blocked until 20"},
+		{errorOf(c.TryLock(ctx, "no/delay")), "no/delay is blocked for the lock delay"},
 		{errorOf(c.TryLock(ctx, "no/queue", client.Shared())), "no/queue has a queue"},
 		{errorOf(c.Lock(ctx, "no/ref", client.WithRun("writer"))), "already waiting for another lock"},
 		{errorOf(c.AcquireKey(ctx, "no/key", append(who, client.Limit(1))...)), "limit 2 and cannot lower it; release"},
@@ -46,6 +49,36 @@ func TestARefusalSaysWhatIsInTheWay(t *testing.T) {
 		if !errors.As(tc.err, new(*client.Error)) || !regexp.MustCompile(tc.want).MatchString(tc.err.Error()) {
 			t.Errorf("%v\nwant %s", tc.err, tc.want)
 		}
+	}
+}
+
+func TestADeadlineTellsContentionFromAnOutage(t *testing.T) {
+	nodes := must[[]*lockd](t)(startCluster(1))
+	ctx := within(t)
+	must[*api.LockAcquired](t)(openAt(t, []string{nodes[0].url}).LockAcquire(ctx, api.LockAcquire{Ref: "a", RunID: "r"}))
+	var clients []*client.Client
+	for _, isPlain := range []bool{false, true} {
+		clients = append(clients, must[*client.Client](t)(client.New(client.Config{
+			Addrs: []string{nodes[0].url}, PlainHTTP: isPlain,
+		})))
+	}
+	want := func(is, isNot error) {
+		for _, c := range clients {
+			limited, cancel := context.WithTimeout(ctx, 3*time.Second)
+			_, err := c.Lock(limited, "a")
+			cancel()
+			if !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, is) || errors.Is(err, isNot) {
+				t.Errorf("got %v, want the deadline and %v", err, is)
+			}
+		}
+	}
+	want(client.ErrOccupied, client.ErrUnavailable)
+	stopAll(t, nodes)
+	want(client.ErrUnavailable, client.ErrOccupied)
+	gone, cancel := context.WithCancel(ctx)
+	cancel()
+	for _, c := range clients {
+		_ = c.Close(gone) // no node can close a session
 	}
 }
 

@@ -1,8 +1,11 @@
 package httpapi
 
 import (
+	"cmp"
 	"fmt"
+	"strings"
 	"time"
+	"unicode"
 
 	"lockd/api"
 	"lockd/gate"
@@ -127,11 +130,22 @@ func (r *request) setThrough(op *gate.Acquire, b *api.LockAcquire) {
 	}
 }
 
+// storableFailure makes one short line of a text such as an exception's. A refusal would leave the lock held.
+func storableFailure(text string) string {
+	if strings.ContainsFunc(text, unicode.IsControl) {
+		text = cmp.Or(strings.Join(strings.FieldsFunc(text, unicode.IsControl), " "), "failed")
+	}
+	if len(text) > gate.MaxFailureBytes {
+		const more = "..."
+		return strings.ToValidUTF8(text[:gate.MaxFailureBytes-len(more)], "") + more
+	}
+	return text
+}
+
 // release completes a release that has its names already.
 func (r *request) release(kind gate.Kind, op *gate.Release, f api.Failed, closes bool, session string,
 	once *api.Once,
 ) operation.Operation {
-	r.checkText("failure", f.Failure, gate.MaxFailureBytes)
 	switch {
 	case f.Failure == "" && r.has("failure"):
 		r.refuseField("failure", "is empty; say what has failed, or leave it out")
@@ -142,7 +156,7 @@ func (r *request) release(kind gate.Kind, op *gate.Release, f api.Failed, closes
 	case closes && session == "":
 		r.refuseField("close", "needs session; send the id of the session to be closed")
 	}
-	op.Failure, op.NoKeep, op.Close = f.Failure, f.NoKeep, closes
+	op.Failure, op.NoKeep, op.Close = storableFailure(f.Failure), f.NoKeep, closes
 	op.Unfinished = f.Unfinished
 	return r.command(kind, op, session, once)
 }

@@ -234,7 +234,7 @@ func TestAFrozenDeviceIsOutOfService(t *testing.T) {
 		h.get("/v1/resources?state=out_of_service").shows(`"freezes":[{"ref":"lab/a"`, `"out_of_service":1`)
 		h.acquire(`"ref":"lab","where":[],"run_id":"r","ttl":"1h"`).is(200).shows("lab/b")
 		const pool = `"any":1,"refs":[{"ref":"lab/a"},{"ref":"lab/b"}],"run_id":"late"`
-		h.acquire(pool).is(409).shows("another run holds it")
+		h.acquire(pool).is(409).shows("is held by run")
 		h.freeze("lab", "move")
 		h.acquire(pool).is(409).shows("lab is frozen")
 		h.acquire(`"ref":"lab","where":[],"run_id":"late"`).is(409).shows("lab is frozen")

@@ -2,6 +2,7 @@ package httpapi_test
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -48,6 +49,22 @@ func TestAWaiterWithoutSeqIsToldOfItsRemovalOnce(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAnyFailureTextReleasesTheLock(t *testing.T) {
+	withNode(t, func(t *testing.T, h *harness) {
+		for sent, want := range map[string]string{
+			`two  spaces`: "two  spaces", `Traceback:\r\n\tline 3\n`: "Traceback: line 3", `\n`: "failed",
+			strings.Repeat("é", 200): strings.Repeat("é", 126) + "...",
+		} {
+			for kind, name := range map[string]string{"keys": `"key":"a"`, "locks": `"ref":"a"`} {
+				h.post("/v1/"+kind+"/acquire", `{`+name+`,"run_id":"r"}`).is(http.StatusOK)
+				h.post("/v1/"+kind+"/release", `{`+name+`,"run_id":"r","failure":"`+sent+`"}`).is(http.StatusOK)
+				h.post("/v1/"+kind+"/acquire", `{`+name+`,"run_id":"r"}`).shows(`"failure":"` + want + `"`)
+				h.post("/v1/"+kind+"/release", `{`+name+`,"run_id":"r"}`).is(http.StatusOK)
+			}
+		}
+	})
 }
 
 func TestAFailureReachesTheHistoryTheKeptHoldAndTheNextHolder(t *testing.T) {

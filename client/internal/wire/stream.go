@@ -256,7 +256,7 @@ func (s *stream) do(ctx context.Context, r *Request) (*Response, error) {
 			if queued == nil && errors.Is(err, context.DeadlineExceeded) && time.Since(began) > streamPatience {
 				s.noteTimeout(began)
 			}
-			return nil, &SendError{Err: err}
+			return nil, &SendError{Err: err, Queued: queued != nil}
 		}
 	}
 }

@@ -152,6 +152,8 @@ type SendError struct {
 	NotSent bool
 	// Permanent says that another attempt would fail in the same way.
 	Permanent bool
+	// Queued says that the node had reported over its stream that the request waits.
+	Queued bool
 }
 
 func (e *SendError) Error() string { return e.Err.Error() }

@@ -23,8 +23,8 @@ from ._limits import ATTEMPT, Limit, Overdue, Retry, Slot, Slots
 from ._loop import sleep
 from ._options import DAY, MAX_WAIT, Request, Settings, duration
 from ._outcome import CANCELLED
-from ._query import Holder, read, read_holders
-from ._refusal import describe, is_too_old_for, lacks_long_waits
+from ._query import Holder, read_holders
+from ._refusal import is_too_old_for, lacks_long_waits
 from ._session import Claim, Session
 from ._watch import watch
 from ._worker import CRASHED, LINGER, TICK, calling_thread, settle, worker
@@ -112,7 +112,7 @@ class Core:
                     is_changed = ticket.drop_refused_outer_run(error) or self._drop_refused_wait(error)
                     if is_changed:
                         continue
-                    await self._raise_if_final(claim, error, deadline)
+                    self._raise_if_final(claim, error, deadline)
                     late_attempts += now() >= deadline
                     if late_attempts > 2:
                         raise Unavailable("the cluster was too slow to keep a session alive") from None
@@ -143,7 +143,7 @@ class Core:
         if isinstance(error, Unavailable):
             self._caller.is_in_outage = True
 
-    async def _raise_if_final(self, claim: Claim, error: Error, deadline: float) -> None:
+    def _raise_if_final(self, claim: Claim, error: Error, deadline: float) -> None:
         problem = error.problem if isinstance(error, Refused) else {}
         if isinstance(error, Overdue):
             return
@@ -156,22 +156,7 @@ class Core:
             waited_most = problem.get("waited_ms", 0) >= DAY * 1000 / 2 and "withdrawn" not in problem
             if waited_most and claim.request.wait > DAY and now() < deadline and not claim.request.latest:
                 return
-            if not error.removed:
-                await self._name_trees(claim.request, error)
         raise error
-
-    async def _name_trees(self, request: Request, refusal: Refused) -> None:
-        """Adds to a refusal which tree is in the way. The problem contains the hold, but not its name."""
-        is_tree = any("scope" in want for want in request.fields.get("refs", [request.fields]))
-        states, began = {}, now()
-        with suppress(Error):
-            for conflict in refusal.problem.get("conflicts", []):
-                if conflict.get("freezes"):
-                    continue
-                if is_tree or not conflict["holders"] or conflict["holders"][0].get("scope") == "tree":
-                    limit = Limit(until=lambda: now() > began + 1)
-                    states[conflict["ref"]] = await read(self._caller, limit, "/v1/locks", ref=conflict["ref"])
-        refusal._text = describe(refusal.problem, states, is_tree)
 
     async def _attempt(self, claim: Claim, deadline: float, reserve: bool) -> None:
         # The clean-up of an earlier claim would undo this one.

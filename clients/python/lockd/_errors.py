@@ -17,7 +17,6 @@ class Refused(Error):
         self.problem = problem
         self.code: str = problem.get("code", "")
         self.removed = bool(problem.get("removed"))
-        self._text = ""
 
     @property
     def freezes(self) -> list[Freeze]:
@@ -26,7 +25,7 @@ class Refused(Error):
         return list(dict.fromkeys(parse_freeze(each) for conflict in conflicts for each in conflict.get("freezes", [])))
 
     def __str__(self) -> str:
-        return f"{self.code}: {self._text or describe(self.problem)}"
+        return f"{self.code}: {describe(self.problem)}"
 
 
 class Invalid(Refused, ValueError):

@@ -9,13 +9,12 @@ import { Deadline } from "./deadline.js";
 import { isBelowLevel, isRefused, isTooOldFor, lacksLongWaits } from "./errors.js";
 import { LockdError, LockLost, Refused, Unavailable } from "./errors.js";
 import { Hold } from "./hold.js";
-import { type Holder, readHolders, statePath } from "./holders.js";
+import { type Holder, readHolders } from "./holders.js";
 import type { Json } from "./json.js";
 import { Lock } from "./lock.js";
 import { checkName, checkOptions, DAY_MS, MAX_WAIT_MS, OLD_WAITS_MS, refFields, warnOnce } from "./options.js";
 import type { AcquireOptions, Call, ClientOptions, KeyOptions, LockOptions, QueryOptions } from "./options.js";
 import { clusterChooser } from "./redirect.js";
-import { describeRefusal } from "./refusals.js";
 import { hasSessions, Session } from "./session.js";
 import { TICK_MS } from "./stream.js";
 import { sleep } from "./timers.js";
@@ -231,9 +230,7 @@ export class Client {
       } catch (error) {
         const ended = lock.end(); // in an outage, it goes on in the background
         if (signal.aborted) await ended;
-        if (error instanceof Refused) {
-          await waitAtMost(AFTER_REFUSAL_MS, Promise.all([inForeground(ended), this.#explain(cluster, error, names)]));
-        }
+        if (error instanceof Refused) await waitAtMost(AFTER_REFUSAL_MS, inForeground(ended));
         if (outerRunId && isTooOldFor("outer_run_id", error)) { // such a cluster has no freezes
           outerRunId = undefined;
           continue;
@@ -253,25 +250,5 @@ export class Client {
       }
       if (!session.toOpen) await sleep(TICK_MS); // a failed reservation is no sign of trouble
     }
-  }
-
-  /** Adds to the message of a refusal which tree or request is in the way. The refusal does not name them. */
-  async #explain(cluster: Cluster, refusal: Refused, names: Json): Promise<void> {
-    if (refusal.removed) return;
-    const wantsTree = names.refs?.[0].scope === "tree";
-    const states = new Map<string, Json>();
-    const reword = () => {
-      const message = describeRefusal(refusal.problem, { wantsTree, states });
-      refusal.stack = refusal.stack?.replace(refusal.message, () => message);
-      refusal.message = message;
-    };
-    reword();
-    const conflicts = ((refusal.problem.conflicts ?? []) as Json[]).filter(({ freezes }) => !freezes?.length);
-    const unclear = conflicts.filter(({ holders }) => wantsTree || !holders?.length || holders[0].scope === "tree");
-    await Promise.allSettled(unclear.map(async ({ ref }) => {
-      const options = { isCommand: false, deadline: new Deadline(0) };
-      states.set(ref, (await cluster.call("GET", statePath("ref", ref), undefined, options)).body);
-    }));
-    reword();
   }
 }

@@ -56,7 +56,7 @@ function freezeAsHolder(freeze: Json): Holder {
 }
 
 /** @internal Returns the path of the first page of a name's state. */
-export function statePath(kind: "ref" | "key", name: string): string {
+function statePath(kind: "ref" | "key", name: string): string {
   return `/v1/${kind === "key" ? "keys" : "locks"}?${new URLSearchParams({ [kind]: name, limit: `${PAGE_SIZE}` })}`;
 }
 

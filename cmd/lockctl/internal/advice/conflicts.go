@@ -13,6 +13,7 @@ import (
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
+	"lockd/internal/refusal"
 )
 
 // lookupTime bounds the reads that only make a message more exact.
@@ -27,62 +28,37 @@ type explainedError struct {
 func (e *explainedError) Error() string { return e.text }
 func (e *explainedError) Unwrap() error { return e.err }
 
-// LocateConflicts names the tree in a refusal that a tree lock has caused: the API lists the holds
-// in the way without their references. tree says that the request was for whole trees.
-func LocateConflicts(ctx context.Context, cluster *client.Client, err error, tree bool) error {
+// Occupied gives such a refusal local times and lockctl's hints, and returns other errors as they are. tree says that
+// the request was for whole trees.
+func Occupied(ctx context.Context, cluster *client.Client, err error, tree bool) error {
 	refused, ok := errors.AsType[*client.Error](err)
-	if !ok || refused.Problem.Code != api.CodeOccupied || refused.Problem.Withdrawn ||
-		len(refused.Problem.Conflicts) == 0 {
+	if !ok || refused.Problem.Code != api.CodeOccupied || refused.Problem.Withdrawn || refused.Problem.Removed {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookupTime)
-	defer cancel()
-	locate := func(c api.Conflict) string { return locateConflict(ctx, cluster, c, tree) }
-	reasons := conflictsText(refused.Problem.Conflicts, locate)
-	return &explainedError{err, string(api.CodeOccupied) + ": " + reasons}
+	p := &refused.Problem
+	text := cmp.Or(refusal.Style{Local: true, WantsTree: tree}.Occupied(p), p.Detail)
+	if len(p.Conflicts) > 0 && len(p.Conflicts[0].Holders) == 0 {
+		text += queueHint(ctx, cluster, p.Conflicts[0].Ref)
+	}
+	return &explainedError{err, string(p.Code) + ": " + text + hotfixHint(p.Conflicts)}
 }
 
-func locateConflict(ctx context.Context, cluster *client.Client, c api.Conflict, tree bool) string {
-	name := render.Name(c.Ref)
-	if len(c.Holders) > 0 && !tree && c.Holders[0].Scope != api.Tree {
-		return render.Conflict(name, c.Holders)
-	}
-	state, err := cluster.LockGet(ctx, c.Ref, client.Most(locks.MaxRead))
+// queueHint explains, on a new line, why a name has a queue although it looks free.
+func queueHint(ctx context.Context, cluster *client.Client, ref string) string {
+	ctx, cancel := context.WithTimeout(ctx, lookupTime)
+	defer cancel()
+	state, err := cluster.LockGet(ctx, ref, client.Most(locks.MaxRead))
 	if err != nil {
-		state = &api.LockState{}
+		return ""
 	}
-	if len(c.Holders) == 0 {
-		if len(state.WaitingAbove) > 0 {
-			w := state.WaitingAbove[0]
-			return fmt.Sprintf("%s is below the tree %s, for which run %s is queued ahead of you",
-				name, render.Name(w.Ref), w.RunID)
-		}
-		if slots := BlockedSlots(locks.OfLock(state), 0); slots != "" {
-			return render.Conflict(name, nil) + ": " + slots
-		}
-		return render.Conflict(name, nil)
+	if above := state.WaitingAbove; len(above) > 0 {
+		return fmt.Sprintf("\nIt is below the tree %s, for which run %s is queued ahead of you",
+			render.Name(above[0].Ref), above[0].RunID)
 	}
-	first := c.Holders[0]
-	isFirst := func(h api.Hold) bool { return h.Token == first.Token && h.RunID == first.RunID }
-	if slices.ContainsFunc(state.Holders, isFirst) {
-		return render.Conflict(name, c.Holders)
+	if slots := BlockedSlots(locks.OfLock(state), 0); slots != "" {
+		return "\nThe " + slots
 	}
-	for _, h := range state.CoveredBy {
-		if isFirst(h.Hold) {
-			return render.Conflict(render.TreeAbove(c.Ref, h.Ref), c.Holders)
-		}
-	}
-	if !tree { // the hold has ended, or this user may not read it
-		return render.Conflict(name+", or a tree above it,", c.Holders)
-	}
-	if run, err := cluster.RunGet(ctx, first.RunID, client.OfUser(first.User), client.Most(locks.MaxRead)); err == nil {
-		for _, h := range run.Holds {
-			if isFirst(h.Hold) && strings.HasPrefix(h.Ref, c.Ref+"/") {
-				return render.Conflict("the tree "+name+" contains "+render.Name(h.Ref)+", which", c.Holders)
-			}
-		}
-	}
-	return render.Conflict("a reference in or above the tree "+name, c.Holders)
+	return ""
 }
 
 // NotReleased says what has happened to give, whose release by run has failed with err.

@@ -99,7 +99,7 @@ func Refusal(out *render.Printer, err error) error {
 	return exit.With(code, errors.New(text))
 }
 
-// RefusalText says what was refused and who is in the way. err must wrap a client.Error.
+// RefusalText says what was refused. err must wrap a client.Error.
 func RefusalText(err error) string {
 	if explained, ok := errors.AsType[*explainedError](err); ok {
 		return explained.text
@@ -114,20 +114,13 @@ func RefusalText(err error) string {
 		return fmt.Sprintf("%s: the node is too old for the field %q; upgrade the cluster", p.Code, field)
 	}
 	var reasons []string
-	if p.Key != "" && p.Code == api.CodeOccupied {
-		reasons = append(reasons, render.Conflict("key "+render.Name(p.Key), p.Holders))
-	}
-	if len(p.Conflicts) > 0 {
-		describe := func(c api.Conflict) string { return render.Conflict(render.Name(c.Ref), c.Holders) }
-		reasons = append(reasons, conflictsText(p.Conflicts, describe))
-	}
 	if p.Code == api.CodeSuperseded && p.Ref != "" {
 		reasons = append(reasons, outdatedBuild(p))
 	}
 	if len(p.Cycle) > 0 {
 		reasons = append(reasons, "waiting would close a cycle: "+strings.Join(p.Cycle, " -> "))
 	}
-	if len(reasons) == 0 || p.Removed || p.Withdrawn {
+	if len(reasons) == 0 {
 		reasons = []string{p.Detail}
 	}
 	return string(p.Code) + ": " + strings.Join(reasons, "; ")

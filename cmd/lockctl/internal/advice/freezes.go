@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"lockd/api"
 	"lockd/client"
@@ -29,30 +28,20 @@ func ThroughFlags(freezes []api.Freeze) string {
 	})
 }
 
-// conflictsText describes the freezes in the way of a refused acquire, each once, and with describe the conflicts
-// that have none.
-func conflictsText(conflicts []api.Conflict, describe func(api.Conflict) string) string {
-	var reasons []string
+// hotfixHint says, on a new line, how to pass the freezes of a refusal. If a name is only busy, it is empty: the
+// request may be for a pool, and must not be sent to a broken device.
+func hotfixHint(conflicts []api.Conflict) string {
 	var freezes []api.Freeze
-	hasBusy := false
 	for _, c := range conflicts {
 		if len(c.Freezes) == 0 {
-			hasBusy = true
-			reasons = append(reasons, describe(c))
+			return ""
 		}
-		for _, f := range c.Freezes {
-			if !slices.Contains(reasons, render.Freeze(f)) {
-				reasons = append(reasons, render.Freeze(f))
-				freezes = append(freezes, f)
-			}
-		}
+		freezes = append(freezes, c.Freezes...)
 	}
-	text := render.Joined(reasons, "; ")
-	// If a name is only busy, the request may be for a pool, and must not be sent to a broken device.
-	if len(freezes) > 0 && !hasBusy {
-		text += "\nFor a hotfix, add " + ThroughFlags(freezes) + " --reason WHY"
+	if len(freezes) == 0 {
+		return ""
 	}
-	return text
+	return "\nFor a hotfix, add " + ThroughFlags(freezes) + " --reason WHY"
 }
 
 const tooOldForFreezes = "the cluster is too old for freezes; upgrade all nodes, then run `lockctl upgrade finish`"

@@ -1,10 +1,6 @@
 package render
 
-import (
-	"fmt"
-
-	"lockd/api"
-)
+import "lockd/api"
 
 // FreezeTable has a row for each freeze.
 func FreezeTable(freezes ...api.Freeze) *Table {
@@ -16,16 +12,7 @@ func FreezeTable(freezes ...api.Freeze) *Table {
 }
 
 // Freeze says in one line what is frozen, since when, by whom and why.
-func Freeze(f api.Freeze) string {
-	text := fmt.Sprintf("%s is frozen since %s (%s)", Name(f.Ref), Time(f.FrozenAt), Span(f.FrozenMS))
-	if !f.EndsAt.IsZero() {
-		text += " until " + Time(f.EndsAt)
-	}
-	if from := By(f.User, f.Client.Host); from != "" {
-		text += ", " + from
-	}
-	return text + ": " + f.Reason
-}
+func Freeze(f api.Freeze) string { return words.Freeze(f) }
 
 // freezeAsHold puts a freeze into the columns of a hold.
 func freezeAsHold(f api.Freeze) *api.Hold {

@@ -10,19 +10,14 @@ import (
 
 	"lockd/api"
 	"lockd/cmd/lockctl/internal/locks"
+	"lockd/internal/refusal"
 )
 
+// words are the sentences of the nodes, with local times.
+var words = refusal.Style{Local: true}
+
 // Span formats milliseconds for people.
-func Span(ms int64) string {
-	d := time.Duration(ms) * time.Millisecond
-	switch {
-	case d < time.Second:
-		return d.String()
-	case d < time.Minute:
-		return d.Round(100 * time.Millisecond).String()
-	}
-	return d.Round(time.Second).String()
-}
+func Span(ms int64) string { return refusal.Span(ms) }
 
 // OptionalSpan is Span, or empty for nil.
 func OptionalSpan(ms *int64) string {
@@ -41,24 +36,10 @@ func Time(t time.Time) string {
 }
 
 // By says which user did something, and from where. Each may be unknown.
-func By(user, from string) string {
-	if user == "" || from == "" {
-		return user + from
-	}
-	return user + " from " + from
-}
+func By(user, from string) string { return refusal.By(user, from) }
 
 // Client says which program on which machine holds or waits.
-func Client(c api.Client) string {
-	text := c.Name
-	if c.Host != "" {
-		text += "@" + c.Host
-	}
-	if c.PID != 0 {
-		text += fmt.Sprintf(" (pid %d)", c.PID)
-	}
-	return text
-}
+func Client(c api.Client) string { return refusal.Client(c) }
 
 // OptionalClient is Client, or otherwise for nil.
 func OptionalClient(c *api.Client, otherwise string) string {
@@ -80,12 +61,7 @@ func Mode(h api.Hold) string {
 }
 
 // Closed says for how long a hold that has ended keeps its name closed.
-func Closed(h api.Hold) string {
-	if h.MinHoldUntil.IsZero() {
-		return "for the lock delay of its last holder"
-	}
-	return "until " + Time(h.MinHoldUntil) + " (--min-hold of its last holder)"
-}
+func Closed(h api.Hold) string { return words.Blocked(&h) }
 
 // Limit is empty unless limit allows other holders.
 func Limit(limit uint32) string {
@@ -131,51 +107,16 @@ func Behind(b api.Blockers) string {
 }
 
 // Hold says in one line who holds, since when, where and why.
-func Hold(h api.Hold) string {
-	text := fmt.Sprintf("run %s since %s (%s)", h.RunID, h.AcquiredAt.Local().Format(time.TimeOnly), Span(h.HeldMS))
-	if h.RunID == "" {
-		text = "closed " + Closed(h)
-	}
-	if !h.EndsAt.IsZero() {
-		text += " until " + Time(h.EndsAt)
-	}
-	if from := By(h.User, Client(h.Client)); from != "" {
-		text += ", " + from
-	}
-	if h.Reason != "" {
-		text += ": " + Reason(h)
-	}
-	return text
-}
+func Hold(h api.Hold) string { return words.Hold(&h) }
 
 // Reason returns the reason of a hold, and the failure after which it is kept.
-func Reason(h api.Hold) string {
-	kept := "kept after a failure: " + h.Failure
-	if !h.Kept || h.Failure == "" || h.Reason == kept {
-		return h.Reason
-	}
-	return h.Reason + " (" + kept + ")"
-}
+func Reason(h api.Hold) string { return refusal.Reason(&h) }
 
 // Conflict says who holds a name that was refused.
-func Conflict(name string, holders []api.Hold) string {
-	if len(holders) == 0 {
-		return name + " has a queue, and others are ahead of you"
-	}
-	text := name + " is held by " + Hold(holders[0])
-	if holders[0].RunID == "" {
-		text = name + " is " + Hold(holders[0])
-	}
-	if more := len(holders) - 1; more > 0 {
-		text += fmt.Sprintf(" (and %d more)", more)
-	}
-	return text
-}
+func Conflict(name string, holders []api.Hold) string { return words.Conflict(name, holders) }
 
 // TreeAbove returns the subject of a sentence about the tree that covers ref.
-func TreeAbove(ref, tree string) string {
-	return Name(ref) + " is below the tree " + Name(tree) + ", which"
-}
+func TreeAbove(ref, tree string) string { return refusal.TreeAbove(Name(ref), Name(tree)) }
 
 // Wanted names what a request asks for. count is its --any, or zero.
 func Wanted(names []string, count uint32, separator string) string {

@@ -103,7 +103,7 @@ func (e *Explanation) headline(on render.Screen) string {
 		return name + " is " + on.Paint(render.Yellow, "covered") + ": " +
 			render.Printable(render.Run(e.CoveredBy[0].RunID)) + " holds a tree lock above it"
 	case e.State == "delayed":
-		return name + " is " + on.Paint(render.Yellow, "closed") + " " + render.Closed(e.Holders[0])
+		return name + " is " + on.Paint(render.Yellow, "blocked") + " " + render.Closed(e.Holders[0])
 	case e.State == "queued" && len(e.Waiters) == 0:
 		return name + " is not held, but run " + render.Printable(e.Above[0].RunID) + " " + on.Paint(render.Yellow, "waits for all of "+render.Printable(e.Above[0].Ref))
 	case e.State == "queued":
@@ -130,7 +130,7 @@ func (e *Explanation) facts(h api.Hold) [][2]string {
 	case h.ExpiresInMS != nil:
 		left = render.Span(*h.ExpiresInMS) + " of its lease, unless its client renews it"
 	case h.RunID == "":
-		left = "closed " + render.Closed(h)
+		left = "blocked " + render.Closed(h)
 	case !h.EndsAt.IsZero():
 		rest := max(time.Until(h.EndsAt), 0).Milliseconds()
 		left = render.Span(rest) + ": it expires at " + render.Time(h.EndsAt)

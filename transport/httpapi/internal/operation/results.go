@@ -13,6 +13,7 @@ import (
 	"lockd/fsm/access"
 	"lockd/gate"
 	"lockd/internal/attributes"
+	"lockd/internal/refusal"
 	"lockd/transport/httpapi/internal/problem"
 	"lockd/transport/httpapi/internal/readmodel"
 )
@@ -156,8 +157,8 @@ func (e *Executor) refused(op *Operation, r *gate.Result) *api.Problem {
 		return p
 	case gate.AlreadyWaiting:
 		return api.NewProblem(api.CodeAlreadyWaiting, fmt.Sprintf(
-			"run %q waits for another acquire; send that one again to join it, release its names to withdraw it, "+
-				"or use another run_id", r.Run))
+			"run %q is already waiting for another lock or with other options; wait for that request, "+
+				"release its names to withdraw it, or use another run id", r.Run))
 	case gate.LimitMismatch:
 		return limitMismatch(op.Kind, r.Limit)
 	case gate.Superseded:
@@ -239,14 +240,14 @@ func isAboutRequest(op gate.Op) bool {
 
 // limitMismatch refuses a lower limit than held, that of the run's hold, which is zero if it has none.
 func limitMismatch(kind gate.Kind, held uint32) *api.Problem {
-	detail := fmt.Sprintf("the run holds the key with limit %d and cannot lower it; send no limit, "+
-		"or release the key first", held)
+	detail := fmt.Sprintf("the run holds the key with limit %d and cannot lower it; release it first, "+
+		"or leave the limit out", held)
 	switch {
 	case held == 0:
 		detail = "the run shares the reference without a limit, and cannot add one; release it first"
 	case kind == gate.Reference:
-		detail = fmt.Sprintf("the run holds the reference with limit %d and cannot lower it; send that limit, "+
-			"or release it first", held)
+		detail = fmt.Sprintf("the run holds the reference with limit %d and cannot lower it; release it first, "+
+			"or ask for that limit", held)
 	}
 	p := api.NewProblem(api.CodeLimitMismatch, detail)
 	p.Limit = held
@@ -276,43 +277,16 @@ func (e *Executor) occupied(op *Operation, r *gate.Result) *api.Problem {
 		p.WaitedMS = new(r.Waited.Milliseconds())
 	}
 	p.Withdrawn, p.Repeated, p.Removed = r.Withdrawn, r.Repeated, r.Removed
-	freeze := decisiveFreeze(op, r.Conflicts)
 	switch {
 	case r.Removed:
 		p.Detail = "an operator has taken the request out of the queue: " + r.Reason
 	case r.Withdrawn:
 		p.Detail = "the request has left the queue: its names were released, " +
 			"or it was granted and lost before this node could tell; acquire again if that was not intended"
-	case freeze != nil:
-		p.Detail = fmt.Sprintf("%s is frozen: %s; try again later, or for a hotfix name it in through or also_through",
-			freeze.Name.Text, freeze.Reason)
-	case wasQueued:
-		p.Detail = "the wait timed out and the request has left the queue; try again, with a longer wait"
-	case r.Repeated:
-		p.Detail = "it was taken when this command was first sent; try again with a new seq"
 	default:
-		p.Detail = "another run holds it or is ahead in the queue; send wait, with a session or ttl, " +
-			"to queue for it, or try again later"
+		p.Detail = cmp.Or(refusal.Style{}.Occupied(p), "another run held it, or was ahead in the queue")
 	}
 	return p
-}
-
-// decisiveFreeze returns the freeze that explains a refusal, or nil. A pool can do without its frozen names, so
-// there it is nil if another name is only busy.
-func decisiveFreeze(op *Operation, conflicts []gate.Conflict) (first *gate.FreezeRecord) {
-	acquire, isAcquire := op.Command.Op.(*gate.Acquire)
-	isPool := isAcquire && acquire.Any > 0
-	listed := 0
-	for _, c := range conflicts {
-		listed += len(c.Freezes)
-		switch {
-		case len(c.Freezes) > 0:
-			first = cmp.Or(first, &c.Freezes[0])
-		case isPool && listed < gate.MaxBlockers: // beyond that, a result leaves the freezes out
-			return nil
-		}
-	}
-	return first
 }
 
 // notHeldFor is notHeld with the advice that fits the operation.

@@ -61,8 +61,12 @@ func Conflict(c *gate.Conflict, now time.Time) api.Conflict {
 	conflict := api.Conflict{
 		Ref: c.Name.Text, Holders: t.holds(c.Holders), Waiting: c.Waiting, Freezes: t.freezes(c.Freezes),
 	}
+	for i := range c.Holders { // whoever may read a name may read its tree, and sees the tree locks above it
+		conflict.Holders[i].Ref = c.Holders[i].Name.Text
+	}
 	if len(c.Freezes) > 0 {
 		conflict.Holders = slices.Insert(conflict.Holders, 0, t.standIn(&c.Freezes[0]))
+		conflict.Holders[0].Ref = c.Freezes[0].Name.Text
 	}
 	return conflict
 }

@@ -1,14 +1,10 @@
 package lockd;
 
-import java.util.HashMap;
-import java.util.List;
-import java.util.Map;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
 /** One call that takes a lock. It starts again with a new Hold if it loses its session while it waits. */
 final class Acquisition {
-    /** How long a refused call waits for the name of a tree, and for its session to be closed. */
+    /** How long a refused call waits for its session to be closed. */
     private static final long AFTER_REFUSAL_MS = 1000;
     /** How long after its wait the cluster refuses a request, unless a new leader has begun the wait again. */
     private static final long WAIT_SLACK_MS = 1000;
@@ -75,7 +71,7 @@ final class Acquisition {
                         && problem.has("waited_ms") && !problem.flag("withdrawn");
                 if (options.latest || !hasNoSession && !hasWaitedMost) { // with latest, it would supersede newer ones
                     if (e instanceof RefusedException) {
-                        throw explain(hold, problem);
+                        Threads.await(hold.ended(), AFTER_REFUSAL_MS);
                     }
                     throw e;
                 }
@@ -118,27 +114,5 @@ final class Acquisition {
         Call call = Call.command(request.path("acquire"), body, deadline).until(hold.cancellation());
         call.pollUntil = body.has("wait") ? waitEnd + WAIT_SLACK_MS : null;
         return hold.cluster().call(call).body();
-    }
-
-    /** Finds out which tree or request is in the way. A refusal does not name them. */
-    private RefusedException explain(Hold hold, Json problem) throws InterruptedException {
-        Cluster cluster = hold.cluster();
-        long end = Clock.now() + AFTER_REFUSAL_MS;
-        Map<String, CompletableFuture<Json>> reads = new HashMap<>();
-        for (Json conflict : problem.flag("removed") ? List.<Json>of() : problem.objects("conflicts")) {
-            List<Json> holders = conflict.objects("holders");
-            boolean isUnclear = options.tree || holders.isEmpty() || holders.get(0).text("scope").equals("tree");
-            if (isUnclear && !conflict.has("freezes")) {
-                Call query = Call.query(Holders.path(false, conflict.text("ref")), new Deadline(0));
-                reads.put(conflict.text("ref"), cluster.threads().start(() -> cluster.call(query).body()));
-            }
-        }
-        Map<String, Json> states = new HashMap<>();
-        for (var read : reads.entrySet()) {
-            Threads.await(read.getValue(), end - Clock.now());
-            states.put(read.getKey(), read.getValue().exceptionally(error -> Json.EMPTY).getNow(Json.EMPTY));
-        }
-        Threads.await(hold.ended(), end - Clock.now());
-        return new RefusedException(problem, Refusals.describe(problem, options.tree, states));
     }
 }

@@ -2,7 +2,6 @@ package lockd;
 
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -18,11 +17,7 @@ public final class RefusedException extends LockdException {
     private final transient Json problem;
 
     RefusedException(Json problem) {
-        this(problem, Refusals.describe(problem, false, Map.of()));
-    }
-
-    RefusedException(Json problem, String message) {
-        super(message);
+        super(Refusals.describe(problem));
         this.problem = problem;
         code = problem.text("code");
         isRemoved = problem.flag("removed");

@@ -1,0 +1,3 @@
+// Package refusal says in words what is in the way of an acquire. A node puts that into the detail of "occupied",
+// which the client libraries show. lockctl shows the same sentences with local times.
+package refusal

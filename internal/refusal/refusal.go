@@ -1,0 +1,127 @@
+package refusal
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"lockd/api"
+)
+
+// A Style writes sentences. Its zero value is that of a node.
+type Style struct {
+	// Local asks for times in the local zone instead of RFC 3339.
+	Local bool
+	// WantsTree says that the request was for trees. It matters only for holds without Ref, from an older node.
+	WantsTree bool
+}
+
+// Occupied returns one clause for each name or freeze that is in the way. It is empty if p lists none.
+func (s Style) Occupied(p *api.Problem) string {
+	if p.Key != "" && !p.Repeated || len(p.Holders) > 0 {
+		return s.Conflict("key "+p.Key, p.Holders)
+	}
+	clauses := make([]string, 0, len(p.Conflicts))
+	for i := range p.Conflicts {
+		c := &p.Conflicts[i]
+		if len(c.Freezes) == 0 {
+			clauses = append(clauses, s.Conflict(s.subject(c), c.Holders))
+		}
+		for _, f := range c.Freezes {
+			if clause := s.Freeze(f); !slices.Contains(clauses, clause) {
+				clauses = append(clauses, clause)
+			}
+		}
+	}
+	return strings.Join(clauses, "; ")
+}
+
+// subject names the reference of c, and that of its first holder if that is another.
+func (s Style) subject(c *api.Conflict) string {
+	if len(c.Holders) == 0 {
+		return c.Ref
+	}
+	switch h := &c.Holders[0]; {
+	case h.Ref == "" && s.WantsTree:
+		return c.Ref + ", or a name above or below it,"
+	case h.Ref == "" && h.Scope == api.Tree:
+		return c.Ref + ", or a tree above it,"
+	case h.Ref == "", h.Ref == c.Ref:
+		return c.Ref
+	case len(h.Ref) < len(c.Ref):
+		return TreeAbove(c.Ref, h.Ref)
+	default:
+		return "the tree " + c.Ref + " contains " + h.Ref + ", which"
+	}
+}
+
+// TreeAbove returns the subject of a sentence about the tree that covers ref.
+func TreeAbove(ref, tree string) string { return ref + " is below the tree " + tree + ", which" }
+
+// Conflict says who holds a name. Without holders, it is earlier requests that are in the way.
+func (s Style) Conflict(subject string, holders []api.Hold) string {
+	if len(holders) == 0 {
+		return subject + " has a queue, and other runs are ahead in it"
+	}
+	verb, more := " is held by ", ""
+	if holders[0].RunID == "" {
+		verb = " is "
+	}
+	if len(holders) > 1 {
+		more = " (and " + strconv.Itoa(len(holders)-1) + " more)"
+	}
+	return subject + verb + s.Hold(&holders[0]) + more
+}
+
+// Hold says who holds, since when, where and why. For a hold that has ended, it says what still blocks the name.
+func (s Style) Hold(h *api.Hold) string {
+	text := make([]byte, 0, 256)
+	add := func(words ...string) {
+		for _, word := range words {
+			text = append(text, word...)
+		}
+	}
+	if h.RunID == "" {
+		add("blocked ", s.Blocked(h))
+	} else {
+		add("run ", h.RunID, " since ", s.time(h.AcquiredAt), " (", Span(h.HeldMS), ")")
+	}
+	if !h.EndsAt.IsZero() {
+		add(" until ", s.time(h.EndsAt))
+	}
+	if from := By(h.User, Client(h.Client)); from != "" {
+		add(", ", from)
+	}
+	if h.Reason != "" {
+		add(": ", Reason(h))
+	}
+	return string(text)
+}
+
+// Blocked says for how long a hold that has ended keeps others from its name.
+func (s Style) Blocked(h *api.Hold) string {
+	if h.MinHoldUntil.IsZero() {
+		return "for the lock delay of its last holder"
+	}
+	return "until " + s.time(h.MinHoldUntil) + " by the minimum hold of its last holder"
+}
+
+// Freeze says what is frozen, why, since when and by whom.
+func (s Style) Freeze(f api.Freeze) string {
+	text := f.Ref + " is frozen: " + f.Reason + " (since " + s.time(f.FrozenAt)
+	if !f.EndsAt.IsZero() {
+		text += ", until " + s.time(f.EndsAt)
+	}
+	if from := By(f.User, f.Client.Host); from != "" {
+		text += ", set by " + from
+	}
+	return text + ")"
+}
+
+func (s Style) time(t time.Time) string {
+	if s.Local {
+		return t.Local().Format(time.DateTime)
+	}
+	return t.UTC().Format(time.RFC3339)
+}

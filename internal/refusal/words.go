@@ -1,0 +1,51 @@
+package refusal
+
+import (
+	"strconv"
+	"time"
+
+	"lockd/api"
+)
+
+// Span formats milliseconds for people.
+func Span(ms int64) string {
+	d := time.Duration(ms) * time.Millisecond
+	switch {
+	case d < time.Second:
+		return d.String()
+	case d < time.Minute:
+		return d.Round(100 * time.Millisecond).String()
+	}
+	return d.Round(time.Second).String()
+}
+
+// By says which user did something, and from where. Each may be unknown.
+func By(user, from string) string {
+	if user == "" || from == "" {
+		return user + from
+	}
+	return user + " from " + from
+}
+
+// Client says which program on which machine holds or waits.
+func Client(c api.Client) string {
+	text := c.Name
+	if c.Host != "" {
+		text += "@" + c.Host
+	}
+	if c.PID != 0 {
+		text += " (pid " + strconv.FormatUint(uint64(c.PID), 10) + ")"
+	}
+	return text
+}
+
+// Reason returns the reason of a hold, and the failure after which it is kept.
+func Reason(h *api.Hold) string {
+	if !h.Kept || h.Failure == "" {
+		return h.Reason
+	}
+	if kept := "kept after a failure: " + h.Failure; h.Reason != kept {
+		return h.Reason + " (" + kept + ")"
+	}
+	return h.Reason
+}
