@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"lockd/internal/duration"
 )
 
 // ErrBadDuration is the error of a text that is not a duration.
@@ -19,10 +21,10 @@ func (d Duration) String() string { return time.Duration(d).String() }
 // MarshalText returns the duration as a Go duration string.
 func (d Duration) MarshalText() ([]byte, error) { return []byte(d.String()), nil }
 
-// UnmarshalText reads a Go duration string.
+// UnmarshalText reads a Go duration string. It also knows longer names of units, as in "30min", and days.
 func (d *Duration) UnmarshalText(text []byte) error {
-	parsed, err := time.ParseDuration(string(text))
-	if err != nil {
+	parsed, ok := duration.Parse(string(text))
+	if !ok {
 		return fmt.Errorf(`is %.40q, which is %w; send a string such as "250ms" or "1m30s"`, text, ErrBadDuration)
 	}
 	*d = Duration(parsed)

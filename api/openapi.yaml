@@ -2213,7 +2213,7 @@ components:
               - {properties: {code: {enum: [no_leader, outcome_unknown, shutting_down, frozen]}}}
   # "Either field" is a oneOf inside allOf. NSwag drops the properties that stand beside a oneOf.
   schemas:
-    Duration: {type: string, description: A Go duration string, pattern: '^[+-]?((0|([0-9]+(\.[0-9]*)?|\.[0-9]+)(ns|us|µs|μs|ms|s|m|h))+)$', examples: [30s, 1m30s, 250ms]}
+    Duration: {type: string, description: 'A Go duration string. A request may also spell its units out, as in 30min', pattern: '^[+-]?((0|([0-9]+(\.[0-9]*)?|\.[0-9]+) ?[a-zA-Zµμ]+ ?)+)$', examples: [30s, 1m30s, 250ms]}
     Milliseconds: {type: integer, format: int64, minimum: 0}
     Time: {type: string, format: date-time}
     KeyName: {type: string, description: Opaque UTF-8 of 1 to 512 bytes without control characters, minLength: 1, maxLength: 512}

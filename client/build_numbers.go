@@ -8,7 +8,8 @@ import (
 
 // BuildNumber keeps an older build from running after a newer one. The reference remembers the highest number that
 // was granted, and a call with a lower one fails with ErrSuperseded. The same number may run again. A call without
-// this option is unaffected, so use that to roll back.
+// this option is unaffected. To roll back, freeze the reference and lock it with Through: the next build would
+// otherwise undo the rollback.
 //
 // n is from 1 to api.MaxBuildNumber. The call must lock one reference exclusively, without Tree, Limit, Any and Where.
 // It needs level 5. An older cluster refuses it with ErrInvalidRequest.

@@ -69,7 +69,7 @@ func (n *Node) Health() Health {
 	for m := range n.Members().All() {
 		if !m.Removed {
 			h.Members++
-			stays[raft.ServerID(m.ID)] = !m.Replaceable
+			stays[raft.ServerID(m.ID)] = true
 		}
 	}
 	l := n.router.Leader().Self

@@ -43,11 +43,11 @@ func TestTheLeaderCountsMissingVoters(t *testing.T) {
 		c.join(n3)
 		want("three members", 3, 0)
 		c.change(&membership.Replace{Name: "n3"})
-		want("one is to be replaced", 3, 1)
+		want("one is to be replaced, and still serves", 3, 0)
 		if s := c.leader().Status(t.Context()); !s.Members[2].Replaceable {
 			t.Errorf("%+v", s.Members[2])
 		}
 		c.stop(n2)
-		want("another is down", 3, 2)
+		want("another is down", 3, 1)
 	})
 }

@@ -144,7 +144,7 @@ func (g *Gauges) collectCluster(to collection, h *cluster.Health) {
 			"How many more voters may fail, of those that can acknowledge the next entry. Only the leader has it. "+
 				"Worry if it is 0 with three or five voters. Below 0, commands wait.")
 		to.gauge("lockd_missing_voters", float64(h.MissingVoters),
-			"Members, of five at most, that have no vote, cannot acknowledge the next entry, or are to be replaced. "+
+			"Members, of five at most, that have no vote or cannot acknowledge the next entry. "+
 				"Only the leader has it. Worry if it stays above 0.")
 	}
 	for member, took := range h.RoundTrips {

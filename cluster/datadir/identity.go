@@ -34,6 +34,8 @@ type Identity struct {
 	Unfinished bool `json:"unfinished,omitempty"`
 	// FromBackup says that the member has founded its cluster from a backup.
 	FromBackup bool `json:"from_backup,omitempty"`
+	// FormerPeers has the peer addresses of the members that a recovery has left behind, separated by spaces.
+	FormerPeers string `json:"former_peers,omitempty"`
 	// Superseded says which cluster has taken the place of this one, if any. The node must not start.
 	Superseded string `json:"superseded,omitempty"`
 }

@@ -316,11 +316,11 @@ func (a *app) avoidOuterLocks(ctx context.Context, r *request, run string, k loc
 	if rest := lockenv.RestOfPool(r.args, attributesOf(r.Context).Any, found); rest != nil {
 		return locks.Wants(rest, wantedStrength(r.Context)), nil
 	}
-	purpose := "To take it once more as the same run"
 	if r.Command.Name == "hold" {
-		purpose = "To have it stay held when that run ends"
+		return nil, found[0].Refusal("To have it stay held when that run ends, add --run-id " +
+			render.Pasteable(found[0].Run))
 	}
-	return nil, found[0].Refusal(purpose + ", add --run-id " + render.Pasteable(found[0].Run))
+	return nil, found[0].Refusal("Let that run lock all that the script needs, and leave this command out")
 }
 
 // checkPool refuses an --any that the references can never satisfy. With --any N they are a pool, and

@@ -32,7 +32,7 @@ func checkBuildNumber(c *cli.Context, refs []string) error {
 	case !c.IsSet("build-number"):
 		return nil
 	case text == "":
-		return exit.Usagef("--build-number is empty: is its variable set? To roll back, leave out the flag")
+		return exit.Usagef("--build-number is empty: is its variable set?")
 	case buildNumberOf(c) == 0:
 		return exit.Usagef("--build-number %q: use a whole number from 1 to %d", text, uint64(api.MaxBuildNumber))
 	case len(locks.Distinct(refs)) > 1:
@@ -53,7 +53,8 @@ func (a *app) lockResetBuildNumber() *cli.Command {
 		Name: "reset-build-number", Usage: "let a reference accept lower build numbers again", ArgsUsage: "REF",
 		Description: `Use this after your CI system's counter has restarted. The next grant with --build-number sets
 a new number, even that of an old job that is still waiting. Requires break permission.
-To roll back once, run the job without --build-number instead.
+It is not for a rollback, which the next build would undo. For that, freeze the name, deploy with
+--through, and unfreeze it when the fixed build is waiting.
 
   lockctl lock reset-build-number prod/shop`,
 		BashComplete: a.complete(completeNames(locks.Reference)),

@@ -23,7 +23,7 @@ CRITICAL: no node answers, there is no leader, no majority can acknowledge the n
 entry, a read that needs a quorum fails, no certificate is valid, or the cluster is restored
 and not yet thawed.
 WARNING: a node does not answer or cannot acknowledge the next log entry, for example because
-its disk has stalled; a member has no vote, is joining or leaving, or is to be replaced; the
+its disk has stalled; a member has no vote, or is joining or leaving; the
 nodes differ in version, timing, cluster keys or clock; clients cannot use a node; your
 addresses are out of date; an upgrade is not finished; the last backup is too old; or the node
 that was asked has not caught up since it started. Also a node that would not start again, has

@@ -76,6 +76,7 @@ func (a *app) freeze(ctx context.Context, r *request) error {
 	}
 	a.warnOfOtherCluster(ctx, r.cluster)
 	advice.SayReplacedFreeze(a.out, old, got)
+	advice.SayOtherFreezes(ctx, r.cluster, a.out, f)
 	sayWork := a.checkFrozenName(ctx, r, f)
 	advice.SayIfKeysBelow(ctx, r.cluster, a.out, f.Ref)
 	if r.IsSet("wait") {

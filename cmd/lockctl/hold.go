@@ -23,11 +23,11 @@ func (a *app) holdCommand() *cli.Command {
 		Name: "hold", Usage: "hold references until you release them, whatever happens to this machine", ArgsUsage: "REF...",
 		Description: `The hold has no session. It outlives this command, this shell and this machine, and ends
 with "lockctl release", or when somebody else uses "lockctl break". Everybody can see
-who holds and why. "lockctl release" finds it on this machine; on another one, add the
---run-id that "hold" prints. If the lock is occupied, even by an earlier "hold" of your
-own, the exit code is 75. With --wait lockctl joins the end of the queue, so waiting
-jobs run first. With --first the hold waits for the holders alone. To stop new work at once,
-use "lockctl freeze" instead.
+who holds and why, so --reason is required. "lockctl release" finds it on this machine; on
+another one, add the --run-id that "hold" prints. If the lock is occupied, even by an
+earlier "hold" of your own, the exit code is 75. With --wait lockctl joins the end of the queue,
+so waiting jobs run first. With --first the hold waits for the holders alone. To stop new work
+at once, use "lockctl freeze" instead.
 
 With --for the hold also expires, and --extend changes or removes the expiry without a
 gap. A held reference is out of service for "lockctl run --any". Inside "lockctl run", a hold

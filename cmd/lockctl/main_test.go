@@ -76,6 +76,8 @@ func TestFlagsMayStandAnywhere(t *testing.T) {
 func TestAMistypedWordGetsASuggestion(t *testing.T) {
 	for line, want := range map[string]string{
 		"statsu":               `there is no command "statsu". Did you mean "status"?`,
+		"backup":               `there is no command "backup". Write lockctl snapshot save FILE`,
+		"brief":                `there is no command "brief". There are`,
 		"key aquire k":         `Did you mean "acquire"?`,
 		"list --holder":        `Did you mean "--holders"?`,
 		"status --ouptut json": `Did you mean "--output"?`,

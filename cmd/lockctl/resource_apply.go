@@ -84,6 +84,13 @@ func (a *app) readInventory(r *request, below string) (wanted map[string]api.Lab
 	if err != nil {
 		return nil, exit.Usagef("%s: %v\nNothing was changed.", r.args[0], err)
 	}
+	for _, labels := range wanted {
+		if labels["expect"] != "" {
+			a.out.Say("warning: %s: expect is only a label. To have a job reported that does not succeed, run: "+
+				"lockctl resource set REF --expect DURATION", r.args[0])
+			break
+		}
+	}
 	return wanted, nil
 }
 

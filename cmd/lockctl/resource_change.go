@@ -50,21 +50,15 @@ func storedResources(ctx context.Context, r *request, ref string) (map[string]ap
 // changeResources gives resources their wanted labels, or for nil removes them.
 func (a *app) changeResources(r *request, stored map[string]api.Resource, wanted map[string]api.Labels) error {
 	var changes []resourceChange
-	var added, removed []api.Resource
 	for _, ref := range slices.Sorted(maps.Keys(wanted)) {
 		change := resourceChange{Ref: ref, Before: stored[ref].Labels, After: wanted[ref]}
 		switch change.kind() {
 		case "":
 			continue
-		case "add":
-			added = append(added, api.Resource{Ref: ref, Labels: change.After})
 		case "remove":
-			removed = append(removed, stored[ref])
+			advice.SayWhatRemovalLoses(a.out, stored[ref])
 		}
 		changes = append(changes, change)
-	}
-	for _, x := range removed {
-		advice.SayWhatRemovalLoses(a.out, x, added)
 	}
 	if r.Bool("dry-run") {
 		return a.printChanges(r, changes, nil)

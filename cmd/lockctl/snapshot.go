@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -29,11 +30,19 @@ func (a *app) snapshotSave() *cli.Command {
 	return &cli.Command{
 		Name: "save", Usage: "write a backup of all locks and users", ArgsUsage: "FILE",
 		Description: `The backup contains every acknowledged change. It replaces FILE only when it is complete and on
-disk. "lockd init --from FILE" restores it.
+disk. "lockd init --from FILE" restores it. With - as FILE, it goes to stdout, and is complete only
+if the exit code is 0.
 
   sudo lockctl snapshot save /var/backups/lockd.backup`,
 		Action: a.request(1, 1, func(_ context.Context, r *request) error {
-			info, err := a.saveBackup(r, r.args[0])
+			var info backup.Info
+			var err error
+			toStdout := r.args[0] == "-"
+			if toStdout {
+				err = a.streamBackup(r)
+			} else {
+				info, err = a.saveBackup(r, r.args[0])
+			}
 			if err != nil {
 				return err
 			}
@@ -42,13 +51,30 @@ disk. "lockd init --from FILE" restores it.
 			if _, err := r.cluster.SnapshotSaved(ctx); err != nil {
 				a.out.Say("the backup is saved, but could not be recorded for monitoring: %v", err)
 			}
+			if toStdout {
+				return nil
+			}
 			return a.out.Print(info, backupTable(info))
 		}),
 	}
 }
 
+// streamBackup needs no temporary file, for which a container may have no room.
+func (a *app) streamBackup(r *request) error {
+	if a.out.Screen.Width > 0 {
+		return exit.Usagef("a backup is not text, and a terminal would damage it: redirect stdout. " +
+			"With docker or kubectl, leave out -t")
+	}
+	verifier := backup.NewVerifier()
+	both := io.MultiWriter(verifier, a.out.Stdout)
+	if err := r.cluster.Snapshot(r.Context.Context, both, r.Duration("timeout")); err != nil {
+		return err
+	}
+	return verifier.Err()
+}
+
 func (a *app) saveBackup(r *request, path string) (info backup.Info, err error) {
-	if old, err := os.Lstat(path); path == "-" || err == nil && !old.Mode().IsRegular() {
+	if old, err := os.Lstat(path); err == nil && !old.Mode().IsRegular() {
 		return info, exit.Usagef("%s is not a regular file: name the file for the backup", path)
 	}
 	file, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".part*")
@@ -99,7 +125,7 @@ func (a *app) snapshotInspect() *cli.Command {
 
   sudo lockctl snapshot inspect /var/backups/lockd.backup`,
 		Action: a.withArguments(1, 1, func(c *cli.Context, args []string) error {
-			file, err := os.Open(args[0])
+			file, err := backup.Open(args[0])
 			if err != nil {
 				return err
 			}
@@ -131,7 +157,7 @@ the sessions from before. Grants begin when the longest of their TTLs has expire
   sudo lockctl thaw`,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "now", Usage: "grant at once, because you know that no client still relies on a lease"},
-			&cli.BoolFlag{Name: "force", Usage: "thaw even if another cluster's members have contacted this one"},
+			&cli.BoolFlag{Name: "force", Usage: "thaw even if another cluster has contacted this one, or runs on a former member"},
 		},
 		Action: a.request(0, 1, func(ctx context.Context, r *request) error {
 			if len(r.args) > 0 {

@@ -5,11 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"os/exec"
 	"os/signal"
+	"strings"
 	"syscall"
 
+	"lockd/cluster/datadir"
 	"lockd/cmd/lockd/internal/config"
 	"lockd/cmd/lockd/internal/enroll"
 	"lockd/cmd/lockd/internal/logwriter"
@@ -64,9 +67,18 @@ func run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 		fmt.Fprintf(log, "lockd: %v\n%s\n", err, usageHint)
 		return exitUsage
 	default:
-		fmt.Fprintf(log, "lockd: %v\n", err)
+		fmt.Fprintf(log, "lockd: %s\n", explainFailure(err))
 		return exitFailed
 	}
+}
+
+// explainFailure does not blame the disk if this user may not use the data directory.
+func explainFailure(err error) string {
+	if !errors.Is(err, fs.ErrPermission) || os.Geteuid() == 0 {
+		return err.Error()
+	}
+	return strings.ReplaceAll(err.Error(), datadir.OpenRemedy,
+		"this user has no access to it. For the installed service, run the command with sudo")
 }
 
 // program is one execution of lockd.

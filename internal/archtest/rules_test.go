@@ -29,6 +29,7 @@ const (
 	clusterid  = "internal/clusterid"
 	clusterkey = "internal/clusterkey"
 	lasterror  = "internal/lasterror"
+	duration   = "internal/duration"
 	joblease   = "internal/joblease"
 	memberid   = "internal/memberid"
 	waitgroup  = "internal/waitgroup"
@@ -141,6 +142,7 @@ var layers = map[string]layer{
 	"web":     {never: []string{"net/http"}},
 	textfile:  {never: []string{"net", "log", "log/slog"}},
 	"api": {
+		inside:  []string{duration},
 		outside: []string{jsonv2},
 		never:   []string{"net/http", "os", "log", "log/slog"},
 	},
@@ -156,13 +158,13 @@ var layers = map[string]layer{
 		never:   []string{"log"},
 	},
 	ctl + "cmdline": {
-		inside:  []string{ctl + "advice", ctl + "render", ctl + "exit", ctl + "lazyregexp", textfile},
+		inside:  []string{ctl + "advice", ctl + "render", ctl + "exit", ctl + "lazyregexp", duration, textfile},
 		outside: []string{cli, "golang.org/x/term", xsys},
 		never:   []string{"log"},
 	},
 	ctl + "credentials": {inside: []string{"api", atomicfile, textfile}, never: []string{"log"}},
 	ctl + "inventory": {
-		inside:  []string{"api", "gate", ctl + "lazyregexp", textfile},
+		inside:  []string{"api", "gate", ctl + "lazyregexp", duration, textfile},
 		outside: []string{"go.yaml.in/yaml/v4"},
 		never:   []string{"log"},
 	},
@@ -210,7 +212,7 @@ var layers = map[string]layer{
 		never:   []string{"net", "net/http", "log/slog"},
 	},
 	"cmd/lockd/internal/config": {
-		inside:  []string{"cluster", "cluster/datadir", "transport/peer/bootstrap", memberid, textfile},
+		inside:  []string{"cluster", "cluster/datadir", "transport/peer/bootstrap", duration, memberid, textfile},
 		outside: []string{cli, yaml, hclog, "github.com/xrash/smetrics"},
 		never:   []string{"net/http", "os/exec", "syscall", "log/slog"},
 	},

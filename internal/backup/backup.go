@@ -51,11 +51,25 @@ func Write(to io.Writer, info Info, snapshot func(io.Writer) error) error {
 	return err
 }
 
+// Open opens the backup at path. "-" stands for stdin, unless a file has that name.
+func Open(path string) (*os.File, error) {
+	file, err := os.Open(path)
+	if path == "-" && errors.Is(err, fs.ErrNotExist) {
+		return os.Stdin, nil
+	}
+	return file, err
+}
+
 // Read verifies the whole file. The snapshot can be read until the file is closed.
-func Read(file *os.File) (info Info, snapshot io.Reader, err error) {
-	size, err := file.Seek(0, io.SeekEnd)
-	if err != nil {
-		return info, nil, fmt.Errorf("%w: a backup is read twice, so it must be a file, not a pipe", err)
+func Read(from *os.File) (info Info, snapshot io.Reader, err error) {
+	var file io.ReaderAt = from
+	size, err := from.Seek(0, io.SeekEnd)
+	if err != nil { // a backup is read twice, so that of a pipe stays in memory
+		whole, err := io.ReadAll(from)
+		if err != nil {
+			return info, nil, err
+		}
+		file, size = bytes.NewReader(whole), int64(len(whole))
 	}
 	size = max(0, size-sha256.Size)
 	sum, stored := sha256.New(), make([]byte, sha256.Size)
@@ -72,7 +86,7 @@ func Read(file *os.File) (info Info, snapshot io.Reader, err error) {
 		return info, nil, failed
 	}
 	if !isBackup || !bytes.Equal(stored, sum.Sum(nil)) || json.Unmarshal(description, &info) != nil {
-		return info, nil, fmt.Errorf("%s is %w; `lockctl snapshot save` makes one", file.Name(), ErrDamaged)
+		return info, nil, fmt.Errorf("%s is %w; `lockctl snapshot save` makes one", from.Name(), ErrDamaged)
 	}
 	return info, content, nil
 }

@@ -41,3 +41,20 @@ func TestOnlyAWholeFileIsRead(t *testing.T) {
 		}
 	}
 }
+
+func TestAVerifierAcceptsOnlyAWholeBackup(t *testing.T) {
+	var whole bytes.Buffer
+	if err := Write(&whole, Info{}, func(io.Writer) error { return nil }); err != nil {
+		t.Fatal(err)
+	}
+	v := NewVerifier()
+	for i, b := range whole.Bytes() {
+		if !errors.Is(v.Err(), ErrDamaged) {
+			t.Fatalf("it accepts the first %d bytes", i)
+		}
+		_, _ = v.Write([]byte{b}) // it never fails
+	}
+	if err := v.Err(); err != nil {
+		t.Error(err)
+	}
+}

@@ -20,7 +20,7 @@ type Style struct {
 // Occupied returns one clause for each name or freeze that is in the way. It is empty if p lists none.
 func (s Style) Occupied(p *api.Problem) string {
 	if p.Key != "" && !p.Repeated || len(p.Holders) > 0 {
-		return s.Conflict("key "+p.Key, p.Holders)
+		return s.Conflict("key "+Name(p.Key), p.Holders)
 	}
 	clauses := make([]string, 0, len(p.Conflicts))
 	for i := range p.Conflicts {
@@ -39,25 +39,26 @@ func (s Style) Occupied(p *api.Problem) string {
 
 // subject names the reference of c, and that of its first holder if that is another.
 func (s Style) subject(c *api.Conflict) string {
+	name := Name(c.Ref)
 	if len(c.Holders) == 0 {
-		return c.Ref
+		return name
 	}
 	switch h := &c.Holders[0]; {
 	case h.Ref == "" && s.WantsTree:
-		return c.Ref + ", or a name above or below it,"
+		return name + ", or a name above or below it,"
 	case h.Ref == "" && h.Scope == api.Tree:
-		return c.Ref + ", or a tree above it,"
+		return name + ", or a tree above it,"
 	case h.Ref == "", h.Ref == c.Ref:
-		return c.Ref
+		return name
 	case len(h.Ref) < len(c.Ref):
 		return TreeAbove(c.Ref, h.Ref)
 	default:
-		return "the tree " + c.Ref + " contains " + h.Ref + ", which"
+		return "the tree " + name + " contains " + Name(h.Ref) + ", which"
 	}
 }
 
 // TreeAbove returns the subject of a sentence about the tree that covers ref.
-func TreeAbove(ref, tree string) string { return ref + " is below the tree " + tree + ", which" }
+func TreeAbove(ref, tree string) string { return Name(ref) + " is below the tree " + Name(tree) + ", which" }
 
 // Conflict says who holds a name. Without holders, it is earlier requests that are in the way.
 func (s Style) Conflict(subject string, holders []api.Hold) string {
@@ -85,7 +86,11 @@ func (s Style) Hold(h *api.Hold) string {
 	if h.RunID == "" {
 		add("blocked ", s.Blocked(h))
 	} else {
-		add("run ", h.RunID, " since ", s.time(h.AcquiredAt), " (", Span(h.HeldMS), ")")
+		since := s.time(h.AcquiredAt)
+		if s.Local { // the age tells the day
+			_, since, _ = strings.Cut(since, " ")
+		}
+		add("run ", h.RunID, " since ", since, " (", Span(h.HeldMS), ")")
 	}
 	if !h.EndsAt.IsZero() {
 		add(" until ", s.time(h.EndsAt))
@@ -104,12 +109,12 @@ func (s Style) Blocked(h *api.Hold) string {
 	if h.MinHoldUntil.IsZero() {
 		return "for the lock delay of its last holder"
 	}
-	return "until " + s.time(h.MinHoldUntil) + " by the minimum hold of its last holder"
+	return "until " + s.time(h.MinHoldUntil) + " by the min-hold of its last holder"
 }
 
 // Freeze says what is frozen, why, since when and by whom.
 func (s Style) Freeze(f api.Freeze) string {
-	text := f.Ref + " is frozen: " + f.Reason + " (since " + s.time(f.FrozenAt)
+	text := Name(f.Ref) + " is frozen: " + f.Reason + " (since " + s.time(f.FrozenAt)
 	if !f.EndsAt.IsZero() {
 		text += ", until " + s.time(f.EndsAt)
 	}

@@ -2,10 +2,20 @@ package refusal
 
 import (
 	"strconv"
+	"strings"
 	"time"
 
 	"lockd/api"
 )
+
+// Name quotes a name if a reader could not tell it from another.
+func Name(name string) string {
+	isHidden := func(r rune) bool { return !strconv.IsPrint(r) }
+	if strings.TrimSpace(name) != name || strings.ContainsFunc(name, isHidden) {
+		return strconv.Quote(name)
+	}
+	return name
+}
 
 // Span formats milliseconds for people.
 func Span(ms int64) string {

@@ -164,6 +164,29 @@ func recoverWhileDown(s *scene) {
 	s.lockctl(s.n1, 0, "unknown-to-n3", "key", "get", "newest")
 }
 
+// recoverEverywhere is a playbook that recovers all members at the same moment, so that none finds another.
+func recoverEverywhere(s *scene) {
+	for _, n := range s.c.Nodes {
+		n.Kill()
+	}
+	for _, n := range s.c.Nodes {
+		beginAnew(s.T, s.c, n, "recover", "--apply")
+		n.Kill()
+		n.Command, n.Args = "", nil
+	}
+	for _, n := range s.c.Nodes {
+		n.Start()
+	}
+	s.c.AwaitReady(s.c.Nodes...)
+	for _, n := range s.c.Nodes {
+		s.lockctl(n, 1, "another cluster runs on a former member", "thaw", "--now")
+	}
+	s.loseDisk(s.n2)
+	s.loseDisk(s.n3)
+	s.n2.Start() // an empty node is no obstacle
+	s.lockctl(s.n1, 0, "", "thaw", "--now")
+}
+
 // recoverOldCluster follows the advice of n1 after it has exited for good.
 func (s *scene) recoverOldCluster() {
 	s.loseDisk(s.n3)

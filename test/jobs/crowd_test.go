@@ -3,7 +3,6 @@ package jobs
 import (
 	"flag"
 	"fmt"
-	"os"
 	"os/exec"
 	"regexp"
 	"strconv"
@@ -17,16 +16,18 @@ import (
 
 var crowdSize = flag.Int("crowd", 1000, "the number of jobs of BenchmarkRunningJobs; each needs about 10 MB")
 
-// A crowd is many jobs of one user and one address, on a cluster with TLS.
+// A crowd is many jobs of one user and one address.
 type crowd struct {
 	b       *testing.B
 	cluster *real.Cluster
+	jobs    []*exec.Cmd
 	exited  []<-chan struct{}
 }
 
 // startCrowd returns when all jobs hold their locks.
 func startCrowd(b *testing.B, c *real.Cluster, size int) *crowd {
 	all := &crowd{b: b, cluster: c}
+	b.Cleanup(all.stop)
 	user := c.AddUser("ci", "lock jobs")
 	for i := range size {
 		cmd := exec.Command(binaries.Lockctl(), "run", "--credentials", user, "--addr", c.URLs(),
@@ -39,16 +40,19 @@ func startCrowd(b *testing.B, c *real.Cluster, size int) *crowd {
 		if err != nil {
 			b.Fatal(err)
 		}
-		b.Cleanup(func() {
-			_ = cmd.Process.Signal(syscall.SIGTERM) // it may have been stopped
-			<-exited
-		})
+		all.jobs, all.exited = append(all.jobs, cmd), append(all.exited, exited)
 		if _, err := output.Read(make([]byte, 1)); err != nil {
 			b.Fatalf("job %d has not started: %v", i, err)
 		}
-		all.exited = append(all.exited, exited)
 	}
 	return all
+}
+
+func (c *crowd) stop() {
+	for i, cmd := range c.jobs {
+		_ = cmd.Process.Signal(syscall.SIGTERM) // it may have exited
+		<-c.exited[i]
+	}
 }
 
 func (c *crowd) stopped() (count int) {
@@ -105,42 +109,35 @@ func BenchmarkRunningJobs(b *testing.B) {
 func BenchmarkSilentLeader(b *testing.B) {
 	for _, sync := range []time.Duration{400 * time.Millisecond, 800 * time.Millisecond} {
 		b.Run(sync.String(), func(b *testing.B) {
-			stopped, longest := 0, time.Duration(0)
+			stopped := 0
 			for b.Loop() {
-				c := real.NewClosed(b, binaries, 3)
-				for _, n := range c.Nodes {
-					n.Fsync = real.NewFsync(b)
-				}
-				c.StartAll()
-				all, leader := startCrowd(b, c, 10), c.Leader()
-				for _, n := range c.Nodes {
-					n.Fsync.Delay(sync)
-				}
-				real.Pause(b.Context(), 2*time.Second)
-				leader.Signal(syscall.SIGSTOP)
-				began := time.Now()
-				_ = os.Stdout
-				var others []*real.Node
-				for _, n := range c.Nodes {
-					if n != leader {
-						others = append(others, n)
-					}
-				}
-				c.Await(time.Minute, "leader", func() bool {
-					real.Pause(b.Context(), 100*time.Millisecond)
-					return others[0].Leads() || others[1].Leads()
-				})
-				longest = max(longest, time.Since(began))
-				b.Log(time.Since(began))
-				real.Pause(b.Context(), time.Until(began.Add(12*time.Second)))
-				stopped += all.stopped()
-				for _, n := range c.Nodes {
-					n.Fsync.Delay(0)
-				}
-				leader.Kill()
+				stopped += silenceLeader(b, sync)
 			}
 			b.ReportMetric(float64(stopped), "stopped")
-			b.ReportMetric(longest.Seconds(), "s/election")
 		})
 	}
+}
+
+func silenceLeader(b *testing.B, sync time.Duration) (stopped int) {
+	c := real.NewClosed(b, binaries, 3)
+	for _, n := range c.Nodes {
+		n.Fsync = real.NewFsync(b)
+	}
+	c.StartAll()
+	all, leader := startCrowd(b, c, 10), c.Leader()
+	for _, n := range c.Nodes {
+		n.Fsync.Delay(sync)
+	}
+	real.Pause(b.Context(), 2*time.Second)
+	leader.Signal(syscall.SIGSTOP)
+	real.Pause(b.Context(), 13*time.Second) // a stopped job has exited by then
+	stopped = all.stopped()
+	for _, n := range c.Nodes {
+		n.Fsync.Delay(0)
+	}
+	all.stop()
+	for _, n := range c.Nodes {
+		n.Kill()
+	}
+	return stopped
 }

@@ -36,7 +36,7 @@ func openTerminal(t *testing.T) (user, program *os.File) {
 	return user, program
 }
 
-const question = "[y/N]"
+const question = "Type y or n"
 
 // ahead begins an answer that is typed before the script starts.
 const ahead = "ahead:"
@@ -98,6 +98,7 @@ func TestADoubtfulCommandAsksAtATerminal(t *testing.T) {
 		{hold, "y\n", 0, true, true},
 		{run, "no\n", 64, true, false},
 		{run, "YES\n", 0, true, true},
+		{"lockctl run --any 1 --reason training $N $N-b $N-c -- true", "", 0, false, true},
 		{`eval "$(lockctl lock acquire $N --export --reason two $N-words)"`, "n\n", 64, true, false},
 		// CMD gets what is typed after the answer.
 		{`lockctl run $N ssh -- sh -c 'read line; test "$line" = next'`, "y\nnext\n", 0, true, true},

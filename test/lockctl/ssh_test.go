@@ -99,6 +99,15 @@ func TestLockctlSSHQuotesForEveryShell(t *testing.T) {
 				export PATH=$PWD:$PATH SHELL=`+shell+`
 				lockctl run '=a\\ "b" $(c) !d;'"'e\\" -- lockctl ssh web1 "cd / && printenv 'LOCKD_REF'" 2>log`,
 				`=a\\ "b" $(c) !d;'e\`))
+			// Each line of a script is fenced, and no fence shows it in its arguments.
+			runSteps(t, cluster, shellCheck(`
+				printf '#!/bin/sh\nshift $(($# - 1)); exec $SHELL -c "$1"\n' >ssh; chmod +x ssh
+				export PATH=$PWD:$PATH SHELL=`+shell+`
+				printf '#!/bin/sh\npgrep -c -f "^lockctl fence.*"unicorn-$SHELL\n' >look; chmod +x look
+				lockctl run lines -- lockctl ssh web1 "echo unicorn-$SHELL 'a\\nb%s' >/dev/null
+				printenv LOCKD_REF LOCKD_SSH_LINE
+				look
+				true" 2>log; wc -c <log`, "lines\n0\n0"))
 		})
 	}
 }

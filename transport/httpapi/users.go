@@ -121,6 +121,9 @@ func (h *userHandler) serveChange(x *exchange, r *request, op access.Op) *api.Pr
 	if p != nil {
 		return p
 	}
+	if set, ok := op.(*access.SetRules); ok && len(set.Rules) == 1 { // a released level has fixed the result's text
+		message = set.Name + " has 1 rule"
+	}
 	return x.done("%s", message)
 }
 

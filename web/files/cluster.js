@@ -17,7 +17,7 @@ export function quorum(status) {
   const voters = status.members.filter((member) => member.suffrage === "voter");
   const healthy = voters.filter((member) => member.healthy && !(status.leader && member.not_ready)).length;
   const spare = healthy - Math.floor(voters.length / 2) - 1;
-  const tolerance = spare < 0 ? "too few" : `${["none", "one", "two"][spare]} may fail`;
+  const tolerance = spare < 0 ? "too few" : `tolerates ${spare ? count(spare, "failure") : "no failure"}`;
   const unfinished = status.members.map((member) => shortcoming(member, voters.length)).filter(Boolean);
   const words = [`${healthy} of ${count(voters.length, "node")}`, tolerance, ...unfinished].join(", ");
   return { isWhole: healthy === voters.length && unfinished.length === 0, canCommit: spare >= 0, words };
@@ -26,7 +26,7 @@ export function quorum(status) {
 // shortcoming says why a member adds less redundancy than it should, apart from being a voter that fails.
 function shortcoming({ id, state, suffrage, healthy, replaceable, applied_lag, table }, voters) {
   if (["joining", "leaving"].includes(state)) return `${id} is ${state}`;
-  if (replaceable) return `${id} is to be replaced`;
+  if (replaceable && !healthy) return `${id} is to be replaced`;
   if (suffrage !== "voter" && !healthy) return `${id} does not answer`;
   if (suffrage !== "voter" && voters < maxVoters) return `${id} has no vote`;
   if (table === "differs") return `${id} has another table`;

@@ -4,10 +4,12 @@ import { address, linkToGroup } from "./address.js";
 import { get } from "./api.js";
 import { h } from "./dom.js";
 import {
-  ago, briefDuration, commands, count, duration, joined, number, ownReason, path, program, sub, table, time, timeLeft,
+  ago, briefDuration, commands, count, duration, joined, number, ownReason, path, program, sub, table, text, time,
+  timeLeft,
 } from "./format.js";
 import { hasLevel4 } from "./hold.js";
 import { countBy, freezeLines, groupLine, pageOf, readInventory, resourceRow, stateTile } from "./inventory.js";
+import { readLastRuns, unfinishedRun } from "./last-run.js";
 import { remembered } from "./readers.js";
 import { failuresInBrief, withoutZeros } from "./record.js";
 
@@ -21,6 +23,7 @@ const states = [
   { name: "running", sign: "►", colour: "running", applies: (job) => job.holders.some((hold) => isRun(hold, job)) },
   { name: "failed", sign: "▲", colour: "warn", isRare: true, applies: (job) => job.failures > 0 },
   { name: "blocked", sign: "■", colour: "warn", isRare: true, applies: (job) => job.state === "out_of_service" },
+  { name: "cancelled", sign: "■", colour: "warn", isRare: true, applies: (job) => unfinishedRun(job) },
   { name: "new", sign: "○", colour: "muted", isRare: true, applies: (job) => !job.succeeded_at },
   { name: "ok", sign: "●", colour: "good", applies: () => true },
 ];
@@ -39,7 +42,11 @@ function countedAs(state, list) {
   return list.filter((job) => (overlaps ? state.applies(job) : stateOf(job) === state));
 }
 
+// seemsWell reports whether only its last run can keep a job from being "ok" or "new".
+const seemsWell = (job) => ["cancelled", "new", "ok"].includes(stateOf(job).name);
+
 export function jobCounts(list) {
+  readLastRuns(list.filter(seemsWell)); // for the next time that the page is drawn
   const counts = countBy(list, (job) => stateOf(job).name);
   return joined(...states.map(({ name, colour }) =>
     counts[name] && h("span", { class: colour }, `${number(counts[name])} ${name}`)));
@@ -53,6 +60,7 @@ export async function jobs(status, access) {
   const { group, state, search } = Object.fromEntries(address());
   const { jobs: all } = await readInventory("list", access, group, search);
   if (all.length === 0) return [groupLine(group, search), empty(search || group, status)];
+  await readLastRuns(all.filter(seemsWell));
   const worstFirst = states.flatMap((wanted) => all.filter((job) => stateOf(job) === wanted));
   const chosen = states.find(({ name }) => name === state);
   const { shown, links } = pageOf(chosen ? countedAs(chosen, worstFirst) : worstFirst);
@@ -102,6 +110,7 @@ function row(job, tookMS) {
   const { name, sign, colour } = stateOf(job), { succeeded_at, expect } = job;
   return resourceRow(job.ref,
     h("td", {}, h("b", { class: colour }, h("span", { "aria-hidden": "true" }, `${sign} `), name),
+      name === "cancelled" && note(ago(unfinishedRun(job).ended_at), text(unfinishedRun(job).failure)),
       job.failures && note(failuresInBrief(job)), holdNote(job), freezeLines(job)),
     cell("Last success", succeeded_at ? [ago(succeeded_at), sub(time(succeeded_at))] : "never"),
     cell("Took", tookMS === undefined ? "–" : briefDuration(tookMS)),

@@ -3,6 +3,9 @@
 
 export const isHold = ({ kind }) => kind !== "wait" && kind !== "freeze";
 export const hasFailed = ({ verdict }) => verdict === "failure";
+// wasCancelled reports whether a job has ended with an error that does not count (rule 29).
+export const wasCancelled = ({ kind, mode, end, verdict, failure }) =>
+  kind === "job" && mode === "exclusive" && end === "released" && !verdict && Boolean(failure);
 
 // union merges the pairs of a beginning and an end that overlap, and sorts them.
 export function union(intervals) {

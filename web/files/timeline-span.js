@@ -3,7 +3,7 @@
 import { link, linkToLock } from "./address.js";
 import { h } from "./dom.js";
 import { briefDuration, brokenBy, fact, joined, linked, path, program, text, time } from "./format.js";
-import { hasFailed, isHold } from "./timeline-lanes.js";
+import { hasFailed, isHold, wasCancelled } from "./timeline-lanes.js";
 
 // A tap this near to a cross means that failure, although other jobs may be nearer.
 const crossPixels = 8;
@@ -33,7 +33,9 @@ export function stepped(spans, chosen, { key, shiftKey }) {
   return stops[stops.indexOf(chosen) + (key === "ArrowLeft" ? -1 : 1)] ?? chosen;
 }
 
-function outcome({ kind, ended_at, end, verdict, failure, by }) {
+function outcome(span) {
+  const { kind, ended_at, end, verdict, failure, by } = span;
+  if (wasCancelled(span)) return [h("b", { class: "warn" }, "cancelled", ": ", text(failure))];
   const how = kind === "freeze" ? { released: "removed", expired: "reached its end" }
     : { closed: "released with its session", replaced: "got a new token", released: verdict ? "" : "released" };
   const ending = kind === "wait" ? "left the queue without a grant" : (how[end] ?? end);

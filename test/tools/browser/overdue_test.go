@@ -82,6 +82,17 @@ func TestJobsHaveTheirOwnTable(t *testing.T) {
 	b.sees(`[data-key="ref jobs"]`, "^jobs 7 jobs 1 overdue · 1 failing .* 1 ok 0$")
 }
 
+func TestACancelledJobIsNotOK(t *testing.T) {
+	n, b := newPastNode(t, day), newBrowser(t)
+	n.post("/v1/resources/set", `{"ref":"jobs/backup","expect":"26h"}`)
+	n.start("jobs/backup", "cron", "").finish("")
+	j := n.start("jobs/backup", "cron", "")
+	n.post("/v1/locks/release", `{"ref":%q,"run_id":%q,"failure":"exit 143","unfinished":true}`, j.ref, j.run)
+	n.moveTo(0)
+	b.open(n.url + "/#view=jobs")
+	b.sees("#list tbody", "^jobs/backup ■ cancelled .* ago · exit 143 ")
+}
+
 func TestAnOverdueJobIsFoundBehindAThousandDevices(t *testing.T) {
 	n, b := newPastNode(t, day), newBrowser(t)
 	for i := range 1001 {

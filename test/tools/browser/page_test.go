@@ -29,7 +29,7 @@ func TestFindOpenAndBreakByKeyboardWhileTheLeaderIsKilled(t *testing.T) {
 	c, b := newCluster(t), newBrowser(t)
 	node := c.Followers()[0]
 	b.open(c.link(node, c.user("anna", "break *")))
-	b.sees("body", "3 of 3 nodes, one may fail.* · live anna.*No locks are held")
+	b.sees("body", "3 of 3 nodes, tolerates 1 failure.* · live anna.*No locks are held")
 	b.look("empty")
 	c.withThreeLocks()
 	b.sees("#list .name", "^prod/api prod/db devices$")
@@ -55,7 +55,7 @@ func TestFindOpenAndBreakByKeyboardWhileTheLeaderIsKilled(t *testing.T) {
 	b.sees("dialog", "Holder deploy.sh on runner-3.* Held for .* is told .* Next deploy.sh on runner-5")
 	b.look("break")
 	c.Leader().Kill()
-	b.sees("#health", "2 of 3 nodes, none may fail · n. leads · live")
+	b.sees("#health", "2 of 3 nodes, tolerates no failure · n. leads · live")
 	b.press(kb.Enter + "runner is dead" + kb.Enter) // the first Enter lacks a reason
 	b.sees("#lock", "Holder deploy.sh on runner-5.*runner-3 broken after .* by anna: “runner is dead”")
 

@@ -18,10 +18,16 @@ const successorsTimeout = 2 * time.Second
 // outdatedBuild explains a refusal under rule 31.
 func outdatedBuild(p *api.Problem) string {
 	return fmt.Sprintf("build %d is older than build %d, which has already locked %s\n"+
-		"To roll back, run it without --build-number.\n"+
-		"If the counter has restarted: lockctl lock reset-build-number %s",
+		"To roll back, keep later builds from undoing it:\n"+
+		"  lockctl freeze %[4]s --reason WHY\n"+
+		"  lockctl run --ttl 2m --through %[4]s --reason WHY %[4]s -- CMD\n"+
+		"  lockctl unfreeze %[4]s  # only when the fixed build is waiting\n"+
+		"If the counter has restarted: lockctl lock reset-build-number %[4]s",
 		p.BuildNumber, p.SupersededByBuild, render.Name(p.Ref), render.Pasteable(p.Ref))
 }
+
+// ownBuildHint is for a job that another one with the same build number has superseded.
+const ownBuildHint = "\nIf these jobs do different work, give each a name of its own, or leave out --latest"
 
 // IsHotfix reports whether the first hold of a run has through. It returns false if the cluster does not tell.
 func IsHotfix(ctx context.Context, cluster *client.Client, run string) bool {

@@ -113,17 +113,16 @@ func RefusalText(err error) string {
 	if field := tooold.UnknownField(p); field != "" {
 		return fmt.Sprintf("%s: the node is too old for the field %q; upgrade the cluster", p.Code, field)
 	}
-	var reasons []string
-	if p.Code == api.CodeSuperseded && p.Ref != "" {
-		reasons = append(reasons, outdatedBuild(p))
+	text := p.Detail
+	switch {
+	case p.Code == api.CodeSuperseded && p.Ref != "":
+		text = outdatedBuild(p)
+	case p.BuildNumber != 0 && p.BuildNumber == p.SupersededByBuild:
+		text += ownBuildHint
+	case len(p.Cycle) > 0:
+		text = "waiting would close a cycle: " + strings.Join(p.Cycle, " -> ")
 	}
-	if len(p.Cycle) > 0 {
-		reasons = append(reasons, "waiting would close a cycle: "+strings.Join(p.Cycle, " -> "))
-	}
-	if len(reasons) == 0 {
-		reasons = []string{p.Detail}
-	}
-	return string(p.Code) + ": " + strings.Join(reasons, "; ")
+	return string(p.Code) + ": " + text
 }
 
 // refusedFlag returns the flag that an older node does not know, or that a newer one refuses until

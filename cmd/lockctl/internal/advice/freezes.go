@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"lockd/api"
 	"lockd/client"
@@ -171,6 +172,24 @@ func SayFreezes(ctx context.Context, cluster *client.Client, out *render.Printer
 	defer cancel()
 	if list, err := cluster.FreezeList(ctx, ref, options...); err == nil && len(list.Freezes) > 0 {
 		out.Say("%s:%s", heading, freezeLines(list.Freezes))
+	}
+}
+
+// SayOtherFreezes lists the freezes that will still cover the reference of own when that has ended.
+func SayOtherFreezes(ctx context.Context, cluster *client.Client, out *render.Printer, own api.Freeze) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTime)
+	defer cancel()
+	list, err := cluster.FreezeList(ctx, own.Ref)
+	if err != nil {
+		return // the freeze itself has succeeded
+	}
+	others := slices.DeleteFunc(list.Freezes, func(f api.Freeze) bool {
+		endsFirst := !f.EndsAt.IsZero() && f.EndsAt.Before(own.EndsAt)
+		return f.Ref == own.Ref && f.ID == own.ID || !locks.Covers(f.Ref, own.Ref) || endsFirst
+	})
+	if len(others) > 0 {
+		out.Say("%s was already frozen, and the end of this freeze does not change that:%s",
+			render.Name(own.Ref), freezeLines(others))
 	}
 }
 

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/xrash/smetrics"
+
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/render"
 )
@@ -45,6 +47,7 @@ var foreignFlags = map[string]string{
 // foreignCommands says which command does what another tool's command does.
 var foreignCommands = map[string]string{
 	"lockctl acquire":    "lock acquire",
+	"lockctl backup":     "snapshot save FILE",
 	"lockctl endpoint":   "status",
 	"lockctl exec":       "run",
 	"lockctl get":        "why",
@@ -84,7 +87,8 @@ func UnwantedValue(name string) string {
 // Package cli suggests something for each word.
 func suggestion(word, likely string) string {
 	name := strings.TrimLeft(likely, "-")
-	if len(word) < 2 || len(name) < 2 || !strings.HasPrefix(word, name[:1]) && !strings.Contains(name, word) {
+	isTypo := smetrics.WagnerFischer(word, name, 1, 1, 1) <= min(2, len(word)/3)
+	if len(word) < 2 || len(name) < 2 || !isTypo && !isSameWord(word, name) && !strings.Contains(name, word) {
 		return ""
 	}
 	return fmt.Sprintf(" Did you mean %q?", likely)

@@ -45,8 +45,8 @@ func SayIfNearlyExcluded(out *render.Printer, ref string, labels api.Labels, con
 }
 
 // SayWhatRemovalLoses warns if the removed resource x is held, frozen or monitored. None of that follows a device
-// to a new name, which may be among added.
-func SayWhatRemovalLoses(out *render.Printer, x api.Resource, added []api.Resource) {
+// to a new name.
+func SayWhatRemovalLoses(out *render.Printer, x api.Resource) {
 	name := render.Name(x.Ref)
 	if x.Expect != 0 {
 		out.Say("warning: removing %s also removes its --expect %s", name, render.Expect(x.Expect))
@@ -54,43 +54,10 @@ func SayWhatRemovalLoses(out *render.Printer, x api.Resource, added []api.Resour
 	if x.Failing {
 		out.Say("warning: removing %s also removes the count of its %d failures in a row", name, x.Failures)
 	}
-	next := mostSimilar(x, added)
-	var reasons []string
-	for _, f := range x.Freezes {
-		if !strings.HasPrefix(next, f.Ref+"/") {
-			reasons = append(reasons, "frozen: "+f.Reason)
-		}
+	const stays = "warning: %s. That stays with the name: under another one, the device is back in service"
+	if i := slices.IndexFunc(x.Freezes, func(f api.Freeze) bool { return f.Ref == x.Ref }); i >= 0 {
+		out.Say(stays, render.Freeze(x.Freezes[i]))
+	} else if i := slices.IndexFunc(x.Holders, func(h api.NamedHold) bool { return h.Ref == x.Ref }); i >= 0 {
+		out.Say(stays, render.Conflict(name, []api.Hold{x.Holders[i].Hold}))
 	}
-	for _, h := range x.Holders {
-		if h.Scope != api.Tree || !strings.HasPrefix(next, h.Ref+"/") {
-			reasons = append(reasons, "held by "+render.Hold(h.Hold))
-		}
-	}
-	if reasons == nil {
-		return
-	}
-	out.Say("warning: %s is %s", name, reasons[0])
-	if next == "" {
-		out.Say("that stays with the name; under another name, the device is back in service")
-		return
-	}
-	out.Say("that stays with the old name; if %s is the same device, it is back in service unless you run: "+
-		"lockctl freeze %s --reason renamed", render.Name(next), render.Pasteable(next))
-}
-
-// mostSimilar returns the one of others that shares most labels with x, or "" if there are no others.
-func mostSimilar(x api.Resource, others []api.Resource) (ref string) {
-	most := -1
-	for _, other := range others {
-		shared := 0
-		for key, value := range x.Labels {
-			if other.Labels[key] == value {
-				shared++
-			}
-		}
-		if shared > most {
-			ref, most = other.Ref, shared
-		}
-	}
-	return ref
 }

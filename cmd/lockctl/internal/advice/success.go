@@ -58,16 +58,13 @@ func (r Release) Notes(ctx context.Context, cluster *client.Client) (notes []str
 	return notes
 }
 
-// obstacle returns why the release of h does not count, or "". Readers and persistent holds are not jobs, so they
-// are only worth a note where a success is expected.
+// obstacle returns why the release of h does not count, or "". A persistent hold is only worth a note where a
+// success is expected, and a reader never.
 func (r Release) obstacle(ctx context.Context, cluster *client.Client, h api.NamedHold) string {
-	isReader := h.Mode == api.Shared && h.Limit == 0
-	isJob := h.Session != "" && !isReader
+	isReader, isJob := h.Mode == api.Shared && h.Limit == 0, h.Session != ""
 	switch {
-	case h.Kept, !isJob && !expectsSuccess(ctx, cluster, h.Ref):
+	case h.Kept, isReader, !isJob && !expectsSuccess(ctx, cluster, h.Ref):
 		return ""
-	case isReader:
-		return "a --shared lock is not a job"
 	case !isJob:
 		return "a lock without --ttl is not a job"
 	case h.Through != "" && hasKeptFailure(ctx, cluster, h.Ref):

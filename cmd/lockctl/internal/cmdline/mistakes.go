@@ -95,8 +95,9 @@ func findMistake(command *cli.Command, args []string) *mistake {
 		return nil // its arguments are not lockctl's
 	}
 	takesNames := !strings.HasPrefix(command.HelpName, "lockctl session ")
+	takesManyNames := slices.Contains(lockingCommands, command.HelpName) // they may all follow the flags
 	for i := range operands {
-		if m := unquotedText(args, operands, i, takesNames); m != nil {
+		if m := unquotedText(args, operands, i, takesNames); m != nil && (i > 0 || !takesManyNames) {
 			return m
 		}
 		if m := unquotedTime(args, operands[i]); m != nil {
@@ -268,7 +269,7 @@ func (l *Line) isAttended() bool {
 func (l *Line) askToLock(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, questionTime)
 	defer cancel()
-	typed, err := l.ask(ctx, fmt.Sprintf("Lock them? Without an answer, lockctl does so in %v. [y/N] ", questionTime))
+	typed, err := l.ask(ctx, fmt.Sprintf("Lock them? Without an answer, lockctl does so in %v. Type y or n: ", questionTime))
 	switch {
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, io.EOF):
 		l.Out.Say("no answer: continuing, as in a script")

@@ -2,11 +2,10 @@ package cmdline
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
-	"lockd/cmd/lockctl/internal/lazyregexp"
+	"lockd/internal/duration"
 )
 
 // A direction says on which side of now a text such as "2h" or "Mon 08:00" lies.
@@ -75,59 +74,6 @@ func parseRelative(text string, toward direction) (time.Duration, bool) {
 	case strings.HasPrefix(text, "+"): // unlike journalctl, lockctl 0.4.0 reads "--since +2h" as two hours ago
 		text = text[1:]
 	}
-	span, ok := parseSpan(text)
+	span, ok := duration.ParseSum(text)
 	return span * time.Duration(toward), ok
-}
-
-// spanPart needs a unit, because a bare number could be seconds, days, a year or a Unix time.
-var spanPart = lazyregexp.New(`^ ?([0-9.]+) ?([a-zA-Zµμ]+)`)
-
-// parseSpan reads a sum such as "1h30m" or "1 day 2 hours".
-func parseSpan(text string) (time.Duration, bool) {
-	var sum float64
-	for rest := text; rest != ""; {
-		part := spanPart().FindStringSubmatch(rest)
-		if part == nil {
-			return 0, false
-		}
-		count, err := strconv.ParseFloat(part[1], 64)
-		unit := spanUnit(part[2])
-		if err != nil || unit == 0 {
-			return 0, false
-		}
-		sum += count * float64(unit)
-		rest = rest[len(part[0]):]
-	}
-	return time.Duration(min(sum, float64(maxDuration))), text != ""
-}
-
-// spanUnit returns 0 for an unknown name. Months and years have their average length, as in systemd.
-func spanUnit(name string) time.Duration {
-	const year = 365*oneDay + 6*time.Hour
-	if name == "M" {
-		return 0 // systemd reads months, but many people mean minutes
-	}
-	switch strings.ToLower(name) {
-	case "ns":
-		return time.Nanosecond
-	case "us", "µs", "μs", "usec":
-		return time.Microsecond
-	case "ms", "msec":
-		return time.Millisecond
-	case "s", "sec", "secs", "second", "seconds":
-		return time.Second
-	case "m", "min", "mins", "minute", "minutes":
-		return time.Minute
-	case "h", "hr", "hrs", "hour", "hours":
-		return time.Hour
-	case "d", "day", "days":
-		return oneDay
-	case "w", "week", "weeks":
-		return 7 * oneDay
-	case "month", "months":
-		return year / 12
-	case "y", "year", "years":
-		return year
-	}
-	return 0
 }

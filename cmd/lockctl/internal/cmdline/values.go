@@ -9,10 +9,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"lockd/cmd/lockctl/internal/lazyregexp"
+	"lockd/internal/duration"
 )
-
-// maxDuration stands for every longer one, so that the sum of two durations cannot overflow.
-const maxDuration = 100 * 365 * 24 * time.Hour
 
 var (
 	number = lazyregexp.New(`^[-+]?[0-9.]+$`)
@@ -49,9 +47,12 @@ func usualDuration(value string) string {
 	}
 	switch d, err := time.ParseDuration(text); {
 	case err != nil:
+		if d, ok := duration.Parse(value); ok {
+			return d.String()
+		}
 		return value
-	case d > maxDuration:
-		return maxDuration.String()
+	case d > duration.Max:
+		return duration.Max.String()
 	}
 	return text
 }

@@ -22,7 +22,7 @@ func findMissingVotes(s *api.Status, leastVoters int) (found []Problem) {
 			warn("if that persists, read its log", "%s is joining and has no vote yet", m.ID)
 		case m.State == api.MemberLeaving:
 			warn("stop no node until `lockctl member list` no longer shows it", "%s is still leaving", m.ID)
-		case m.Replaceable:
+		case m.Replaceable && !m.Healthy: // nothing takes the mark back if the member returns
 			warn("let its successor join: `lockctl member replace "+m.ID+"` prints a join line",
 				"%s is to be replaced, and no successor has joined", m.ID)
 		case m.Suffrage != "voter" && m.Healthy && voters < maxVoters:
@@ -32,7 +32,7 @@ func findMissingVotes(s *api.Status, leastVoters int) (found []Problem) {
 	}
 	if len(found) == 0 && voters%2 == 0 {
 		warn("if that persists, read the leader's log",
-			"the cluster has %d voters, so %s", voters, toleranceText(voters))
+			"there are %d voters, so %s", voters, toleranceText(voters))
 	}
 	if voters < leastVoters {
 		warn("add members with `lockctl member invite NAME`", "%d of %d expected members vote", voters, leastVoters)
@@ -42,7 +42,7 @@ func findMissingVotes(s *api.Status, leastVoters int) (found []Problem) {
 
 func toleranceText(voters int) string {
 	if voters < 3 {
-		return "no voter may fail"
+		return "the cluster tolerates no failure"
 	}
-	return fmt.Sprintf("only %d voter may fail", (voters-1)/2)
+	return "the cluster tolerates only 1 failure"
 }

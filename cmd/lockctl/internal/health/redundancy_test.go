@@ -46,12 +46,12 @@ func TestCheckIsOKOnlyIfNothingIsMissingOrDiffers(t *testing.T) {
 		want    string // the beginning of the only problem
 	}{
 		{"v", nil, ""}, {"vvv", nil, ""}, {"vvvvv", nil, ""}, {"vvvvvf", nil, ""},
-		{"vf", nil, "WARNING n2 has no vote, so no voter may fail"},
-		{"vvvf", nil, "WARNING n4 has no vote, so only 1 voter may fail"},
+		{"vf", nil, "WARNING n2 has no vote, so the cluster tolerates no failure"},
+		{"vvvf", nil, "WARNING n4 has no vote, so the cluster tolerates only 1 failure"},
 		{"vv", nil, "WARNING the cluster has 2 voters"},
 		{"vf", last(func(m *api.Member) { m.Healthy = false }), "WARNING n2 does not answer"},
 		{"vvvv", last(func(m *api.Member) { m.State = api.MemberLeaving }), "WARNING n4 is still leaving"},
-		{"vvv", last(func(m *api.Member) { m.Replaceable = true }), "WARNING n3 is to be replaced"},
+		{"vvv", last(func(m *api.Member) { m.Replaceable = true }), "OK"},
 		{"v", func(_ *api.Status, l *Thresholds) { l.Voters = 3 }, "WARNING 1 of 3 expected members vote"},
 
 		{"vvv", last(func(m *api.Member) { m.Version = "2" }),

@@ -3,16 +3,13 @@ package render
 import (
 	"strconv"
 	"strings"
+
+	"lockd/internal/refusal"
 )
 
 // Name returns a name as people see it. It is quoted if it would look like another
 // name, or could steer the terminal.
-func Name(name string) string {
-	if strings.TrimSpace(name) != name || Printable(name) != name {
-		return strconv.Quote(name)
-	}
-	return name
-}
+func Name(name string) string { return refusal.Name(name) }
 
 // Printable escapes characters that steer the terminal, turn text around or cannot be seen.
 func Printable(text string) string {

@@ -68,6 +68,8 @@ func spanEnd(x api.Span) string {
 		return "left"
 	case x.End == api.WasReleased && x.Verdict != "":
 		return string(x.Verdict)
+	case x.End == api.WasReleased && x.Kind == api.SpanJob && x.Mode == api.Exclusive && x.Failure != "":
+		return "cancelled" // it has ended with an error that does not count (rule 29)
 	}
 	return string(x.End)
 }

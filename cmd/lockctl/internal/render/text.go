@@ -116,7 +116,7 @@ func Reason(h api.Hold) string { return refusal.Reason(&h) }
 func Conflict(name string, holders []api.Hold) string { return words.Conflict(name, holders) }
 
 // TreeAbove returns the subject of a sentence about the tree that covers ref.
-func TreeAbove(ref, tree string) string { return refusal.TreeAbove(Name(ref), Name(tree)) }
+func TreeAbove(ref, tree string) string { return refusal.TreeAbove(ref, tree) }
 
 // Wanted names what a request asks for. count is its --any, or zero.
 func Wanted(names []string, count uint32, separator string) string {

@@ -249,7 +249,11 @@ func (x *execution) releaseAfter(ctx context.Context, process *supervise.Process
 		if !outcome.Cancelled {
 			because = "the job got a HUP, and may have stopped early. To ignore HUP, start lockctl with nohup"
 		}
-		x.abandon(ctx)
+		if f := x.keptCancellation(got.Signal); outcome.Cancelled && f != nil {
+			x.release(ctx, f)
+		} else {
+			x.abandon(ctx)
+		}
 		x.Out.Say("%s", advice.NoSuccess(x.Command[0], because))
 		process.SayRest()
 		return nil

@@ -1,12 +1,13 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
 	"strings"
+	"syscall"
 
-	"lockd/api"
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
@@ -36,6 +37,16 @@ func (x *execution) failure(code int, what string) *failure {
 	}
 	counts := len(x.KeepOn) == 0 || slices.Contains(x.KeepOn, code) || x.guard.Err() != nil
 	return &failure{text: x.program() + " " + what, counts: counts}
+}
+
+// keptCancellation returns the failure of a cancelled CMD that has exited with 0, or nil if that keeps no lock. For
+// --keep-on, CMD has died of the signal, which may be zero for TERM.
+func (x *execution) keptCancellation(signal syscall.Signal) *failure {
+	f := x.failure(exit.Signal+int(cmp.Or(signal, syscall.SIGTERM)), "was cancelled")
+	if f.cancelled = true; x.KeepOnFailure == 0 || !f.counts {
+		return nil
+	}
+	return f
 }
 
 // cause returns the argument of Guard.Fail. f may be nil.
@@ -101,7 +112,7 @@ func (x *execution) release(ctx context.Context, f *failure) bool {
 // mayMissSuccess spares ordinary jobs the reads of advice.Release.Notes.
 func (x *execution) mayMissSuccess() bool {
 	mayInheritThrough := len(x.Env.OuterRuns()) > 0
-	return x.Want.Mode == api.Shared || x.IsHotfix || mayInheritThrough
+	return x.IsHotfix || mayInheritThrough
 }
 
 // sayIfKeptAgain reports whether CMD was a retry, so that an earlier failure still keeps one of the names.

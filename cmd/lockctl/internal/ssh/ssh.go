@@ -19,7 +19,15 @@ const (
 	// findLockctl runs in sh, because the account's shell may have another syntax.
 	findLockctl = `command -v lockctl >/dev/null || { echo "lockctl ssh: nothing was run, because lockctl is not ` +
 		`installed on $(uname -n), or not in its PATH ($PATH)" >&2; exit 127; }`
+
+	// lineVariable carries the line through the fences. In their arguments, "pgrep -f" would find its words.
+	lineVariable = "LOCKD_SSH_LINE"
+	// runLine runs it in the account's shell. The dot keeps a final newline.
+	runLine = `set -- "$(printf %b. "$` + lineVariable + `")"; unset ` + lineVariable + `; exec "$SHELL" -c "${1%.}"`
 )
+
+// escapes are those of printf's %b. csh ends a command at a newline, even within quotes.
+var escapes = strings.NewReplacer(`\`, `\\`, "\n", `\n`)
 
 // unsafeSettings are the values of -o that equal one of unsafeLetters.
 var unsafeSettings = []string{"forkafterauthentication=yes", "sessiontype=none", "sessiontype=subsystem"}
@@ -113,8 +121,8 @@ func (c *Call) Fenced(locks []lockenv.Lock, fenceFlags []string) ([]string, erro
 		return nil, exit.Usagef("a --shared lock cannot be fenced, because its holders would stop each other. " +
 			"Use --limit instead, or plain ssh")
 	}
-	remote := fmt.Sprintf(`/bin/sh -c %s && exec %s "$SHELL" -c %s`,
-		quote(findLockctl), render.JoinFunc(words, " ", quote), quote(c.line))
+	remote := fmt.Sprintf(`/bin/sh -c %s && exec env %s %s /bin/sh -c %s`, quote(findLockctl),
+		quote(lineVariable+"="+escapes.Replace(c.line)), render.JoinFunc(words, " ", quote), quote(runLine))
 	// The last -S wins, also over ControlPath. A shared connection would die with the job that opened it.
 	return slices.Concat(c.options, []string{"-S", "none", "--", c.destination, remote}), nil
 }

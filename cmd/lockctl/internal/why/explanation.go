@@ -260,15 +260,18 @@ func (e *Explanation) Steps() []Step {
 	all = append(all, e.freezeSteps()...)
 	for _, h := range render.Shown(e.Holders) {
 		if h.Kept {
-			all = append(all, Step{advice.ReleaseCommand(e.Kind, h.RunID, e.Name), "release it, as its user"})
+			all = append(all, Step{advice.ReleaseCommand(e.Kind, h.RunID, e.Name), "release it after a repair, as its user"})
 		}
 		if h.Kept && h.User != "" {
-			all = append(all, Step{advice.LiftCommand(e.Kind, e.Name, h), "release it, with break permission"})
+			all = append(all, Step{advice.LiftCommand(e.Kind, e.Name, h), "release it after a repair, with break permission"})
 		}
-		if h.RunID != "" {
-			all = append(all, Step{advice.BreakCommand(e.Entry, h, "WHY"), "take it away from " + h.RunID + ", if that is dead"})
-		} else if !h.MinHoldUntil.IsZero() {
-			all = append(all, Step{advice.BreakCommand(e.Entry, h, "WHY"), "unblock it now"})
+		switch command := advice.BreakCommand(e.Entry, h, "WHY"); {
+		case h.Session != "" && h.RunID != "":
+			all = append(all, Step{command, "stop " + h.RunID + " halfway; the next may overlap it"})
+		case h.RunID != "":
+			all = append(all, Step{command, "take it away from " + h.RunID + ", if no work relies on it"})
+		case !h.MinHoldUntil.IsZero():
+			all = append(all, Step{command, "unblock it now, so that the job can run again"})
 		}
 	}
 	if len(e.Waiters) > 0 && e.Waiters[0].Request != 0 {

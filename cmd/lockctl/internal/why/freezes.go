@@ -37,7 +37,7 @@ func (e *Explanation) freezeSteps() (steps []Step) {
 		steps = append(steps, Step{hotfix, "pass as a hotfix"})
 	}
 	for _, f := range e.Freezes {
-		steps = append(steps, Step{advice.UnfreezeCommand(f), "remove the freeze"})
+		steps = append(steps, Step{advice.UnfreezeCommand(f), "remove the freeze; waiting jobs then start"})
 	}
 	return steps
 }

@@ -83,7 +83,7 @@ func (l *Loader) tuningFlags() []cli.Flag {
 				"bytes, or 64MB (powers of 1000), or 64MiB (powers of 1024)"}},
 		&cli.Uint64Flag{Name: "trailing-logs", Destination: &snapshots.TrailingLogs, Value: defaults.TrailingLogs,
 			Usage: "keep `N` log entries behind a snapshot for nodes that lag, but no more than --snapshot-bytes"},
-		&cli.DurationFlag{Name: "snapshot-interval", Destination: &snapshots.Interval,
-			Value: defaults.Timing.SnapshotCheck, Usage: "check every `DURATION` whether a snapshot is due"},
+		durationFlag{&cli.DurationFlag{Name: "snapshot-interval", Destination: &snapshots.Interval,
+			Value: defaults.Timing.SnapshotCheck, Usage: "check every `DURATION` whether a snapshot is due"}},
 	}
 }

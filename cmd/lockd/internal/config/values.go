@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"lockd/internal/duration"
 	"lockd/internal/textfile"
 )
 
@@ -63,6 +64,22 @@ func (v sizeValue) Set(text string) error {
 		return err
 	}
 	return v.Getter.Set(strconv.FormatUint(size, 10))
+}
+
+// durationFlag also accepts units that are spelled out, as in 30min.
+type durationFlag struct{ *cli.DurationFlag }
+
+func (f durationFlag) Apply(set *flag.FlagSet) error {
+	return wrapValue(set, f.DurationFlag, func(v flag.Getter) flag.Value { return durationValue{v} })
+}
+
+type durationValue struct{ flag.Getter }
+
+func (v durationValue) Set(text string) error {
+	if d, ok := duration.Parse(text); ok {
+		text = d.String()
+	}
+	return v.Getter.Set(text)
 }
 
 // wrapValue adds f to set, with a value that wrap has made of f's own.

@@ -77,6 +77,7 @@ func (d *Dir) Recover(ctx context.Context, tokens TokenOptions, consent Consent)
 	}
 	next := datadir.Identity{
 		ID: identity.ID, Cluster: successorID(identity.Cluster, first), Closed: identity.Closed, HasLog: true,
+		FormerPeers: formerPeers(identity, book),
 	}
 	err = cluster.InstallSeed(dir, next, first, func() error { return forgetOthers(dir, book) })
 	if err != nil {

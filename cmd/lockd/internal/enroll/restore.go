@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"time"
 
 	"lockd/cluster"
@@ -18,7 +17,7 @@ import (
 // not yet thawed. It reads the whole backup, checks the clock and looks for running members before it
 // writes anything.
 func (d *Dir) Restore(ctx context.Context, path string, tokens TokenOptions) error {
-	file, err := os.Open(path)
+	file, err := backup.Open(path)
 	if err != nil {
 		return err
 	}

@@ -334,7 +334,7 @@ func forbiddenCommand(op *Operation, r *gate.Result) *api.Problem {
 	switch {
 	case r.Request != 0:
 		return problem.ForbiddenTo(user, fmt.Sprintf("the request also waits for names that the user %s may not break; "+
-			"an admin changes the rules with `lockctl user set %[1]s`", problem.UserName(user)))
+			"an admin replaces all its rules with `lockctl user set %[1]s`", problem.UserName(user)))
 	case len(r.Missing) > 0 && (!isAcquire || r.NeedsBreak):
 		return problem.Forbidden(user, access.Break, r.Missing[0])
 	case len(r.Missing) > 0:
@@ -347,5 +347,5 @@ func forbiddenCommand(op *Operation, r *gate.Result) *api.Problem {
 	}
 	return problem.ForbiddenTo(user, fmt.Sprintf(
 		"the user %s has no lock permission, and so cannot open a session; "+
-			"an admin changes the rules with `lockctl user set %[1]s`", problem.UserName(user)))
+			"an admin replaces all its rules with `lockctl user set %[1]s`", problem.UserName(user)))
 }

@@ -15,7 +15,8 @@ func superseded(op *gate.Acquire, r *gate.Result) *api.Problem {
 	case r.SupersededBy == "":
 		p.Ref = op.Wants[0].Name.Text
 		p.Detail = fmt.Sprintf("build %d is older than build %d, which has already locked %s; to roll back, "+
-			"acquire without a build number; if the counter has restarted, use `lockctl lock reset-build-number REF`",
+			"freeze it, acquire with through, and unfreeze it when the fixed build is waiting; "+
+			"if the counter has restarted, use `lockctl lock reset-build-number REF`",
 			op.BuildNumber, r.BuildNumber, p.Ref)
 	case r.SupersededBy == r.Run:
 		p.Detail = fmt.Sprintf("run %q has asked again with other options, and that request has replaced this one",
@@ -23,6 +24,9 @@ func superseded(op *gate.Acquire, r *gate.Result) *api.Problem {
 	case op.BuildNumber != 0 && op.BuildNumber < r.BuildNumber:
 		p.Detail = fmt.Sprintf("build %d is older than build %d of run %q, which replaces it",
 			op.BuildNumber, r.BuildNumber, r.SupersededBy)
+	case op.BuildNumber != 0 && op.BuildNumber == r.BuildNumber:
+		p.Detail = fmt.Sprintf("run %q of the same build %d asked for the same lock later, and replaces this request",
+			r.SupersededBy, r.BuildNumber)
 	default:
 		p.Detail = fmt.Sprintf("run %q asked for the same lock later, and replaces this request", r.SupersededBy)
 	}

@@ -83,7 +83,7 @@ func Forbidden(user gate.User, verb access.Verb, name gate.Name) *api.Problem {
 	rule := access.Rule{Verb: verb, Name: name, Prefix: name == gate.Name{}}
 	return ForbiddenTo(user, fmt.Sprintf(
 		"the user %s has no rule that allows %q; "+
-			"an admin changes the rules with `lockctl user set %[1]s`", UserName(user), rule))
+			"an admin replaces all its rules with `lockctl user set %[1]s`", UserName(user), rule))
 }
 
 // ForeignSession refuses user's request for another user's session.
