@@ -12,18 +12,21 @@ const (
 	Max = 100 * 365 * day
 )
 
-// Parse reads what time.ParseDuration or ParseSum does.
+// Parse reads what time.ParseDuration or ParseSum does, except months and years, whose length varies.
 func Parse(text string) (time.Duration, bool) {
 	if d, err := time.ParseDuration(text); err == nil {
 		return d, true
 	}
-	d, ok := ParseSum(text)
+	d, ok := sumOf(text, exactUnit)
 	return d, ok && d < Max
 }
 
 // ParseSum reads a sum such as "30min", "1h30m" or "1 day 2 hours". Each part needs a unit, because a bare number
 // could be seconds, days, a year or a Unix time.
-func ParseSum(text string) (time.Duration, bool) {
+func ParseSum(text string) (time.Duration, bool) { return sumOf(text, anyUnit) }
+
+// sumOf needs a unitOf that returns 0 for an unknown name.
+func sumOf(text string, unitOf func(name string) time.Duration) (time.Duration, bool) {
 	const digits = "0123456789."
 	var sum float64
 	for rest := text; rest != ""; {
@@ -44,9 +47,19 @@ func ParseSum(text string) (time.Duration, bool) {
 	return time.Duration(min(sum, float64(Max))), text != ""
 }
 
-// unitOf returns 0 for an unknown name. Months and years have their average length, as in systemd.
-func unitOf(name string) time.Duration {
+// anyUnit gives months and years their average length, as systemd does.
+func anyUnit(name string) time.Duration {
 	const year = 365*day + 6*time.Hour
+	switch strings.ToLower(name) {
+	case "month", "months":
+		return year / 12
+	case "y", "year", "years":
+		return year
+	}
+	return exactUnit(name)
+}
+
+func exactUnit(name string) time.Duration {
 	if name == "M" {
 		return 0 // systemd reads months, but many people mean minutes
 	}
@@ -67,10 +80,6 @@ func unitOf(name string) time.Duration {
 		return day
 	case "w", "week", "weeks":
 		return 7 * day
-	case "month", "months":
-		return year / 12
-	case "y", "year", "years":
-		return year
 	}
 	return 0
 }

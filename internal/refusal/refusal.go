@@ -58,7 +58,9 @@ func (s Style) subject(c *api.Conflict) string {
 }
 
 // TreeAbove returns the subject of a sentence about the tree that covers ref.
-func TreeAbove(ref, tree string) string { return Name(ref) + " is below the tree " + Name(tree) + ", which" }
+func TreeAbove(ref, tree string) string {
+	return Name(ref) + " is below the tree " + Name(tree) + ", which"
+}
 
 // Conflict says who holds a name. Without holders, it is earlier requests that are in the way.
 func (s Style) Conflict(subject string, holders []api.Hold) string {

@@ -13,6 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"lockd/cmd/lockctl/internal/render"
+	"lockd/internal/duration"
 )
 
 // exampleRoot has a few commands and flags of lockctl.
@@ -117,7 +118,7 @@ func TestAQuestionWithoutAnAnswerDoesNotHangAScript(t *testing.T) {
 func TestDurationsMayHaveDaysAndWeeks(t *testing.T) {
 	for text, want := range map[string]time.Duration{
 		"1d": 24 * time.Hour, "1d12h": 36 * time.Hour, ".5d": 12 * time.Hour, "1w1d": 192 * time.Hour,
-		"90": 90 * time.Second, "-1": -time.Second, "2h30m": 150 * time.Minute, "2562047h": maxDuration,
+		"90": 90 * time.Second, "-1": -time.Second, "2h30m": 150 * time.Minute, "2562047h": duration.Max,
 	} {
 		if got, err := time.ParseDuration(usualDuration(text)); err != nil || got != want {
 			t.Errorf("%s: %v, %v", text, got, err)

@@ -27,12 +27,12 @@ func findMissingVotes(s *api.Status, leastVoters int) (found []Problem) {
 				"%s is to be replaced, and no successor has joined", m.ID)
 		case m.Suffrage != "voter" && m.Healthy && voters < maxVoters:
 			warn("members get their votes in pairs: add one with `lockctl member invite NAME`, or remove this one",
-				"%s has no vote, so %s", m.ID, toleranceText(voters))
+				"%s has no vote, so the cluster %s", m.ID, toleranceText(voters))
 		}
 	}
 	if len(found) == 0 && voters%2 == 0 {
 		warn("if that persists, read the leader's log",
-			"there are %d voters, so %s", voters, toleranceText(voters))
+			"the cluster has %d voters, so it %s", voters, toleranceText(voters))
 	}
 	if voters < leastVoters {
 		warn("add members with `lockctl member invite NAME`", "%d of %d expected members vote", voters, leastVoters)
@@ -42,7 +42,7 @@ func findMissingVotes(s *api.Status, leastVoters int) (found []Problem) {
 
 func toleranceText(voters int) string {
 	if voters < 3 {
-		return "the cluster tolerates no failure"
+		return "tolerates no failure"
 	}
-	return "the cluster tolerates only 1 failure"
+	return "tolerates only 1 failure"
 }

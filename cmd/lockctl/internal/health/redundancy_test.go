@@ -51,7 +51,7 @@ func TestCheckIsOKOnlyIfNothingIsMissingOrDiffers(t *testing.T) {
 		{"vv", nil, "WARNING the cluster has 2 voters"},
 		{"vf", last(func(m *api.Member) { m.Healthy = false }), "WARNING n2 does not answer"},
 		{"vvvv", last(func(m *api.Member) { m.State = api.MemberLeaving }), "WARNING n4 is still leaving"},
-		{"vvv", last(func(m *api.Member) { m.Replaceable = true }), "OK"},
+		{"vvv", last(func(m *api.Member) { m.Replaceable = true }), ""},
 		{"v", func(_ *api.Status, l *Thresholds) { l.Voters = 3 }, "WARNING 1 of 3 expected members vote"},
 
 		{"vvv", last(func(m *api.Member) { m.Version = "2" }),
