@@ -224,6 +224,12 @@ func upgradeFrom(t *testing.T, r real.Release) {
 		u.awaitProgress()
 		stop()
 		u.expectLevel(r.Level)
+		if build == current && gate.MaxLevel == r.Level {
+			out, _ := exec.Command(binaries.Lockctl(), "--addr", u.URLs(), "check").CombinedOutput()
+			if !strings.Contains(string(out), "LOCKD") || strings.Contains(string(out), "upgrade finish") {
+				t.Errorf("the level stays, so there is nothing to finish: %s", out)
+			}
+		}
 		stop = u.load()
 	}
 	u.lockctl(0, fmt.Sprint("level ", gate.MaxLevel), "upgrade", "finish")
@@ -231,4 +237,24 @@ func upgradeFrom(t *testing.T, r real.Release) {
 	u.crash(u.Leader())
 	stop()
 	u.expectLevel(gate.MaxLevel)
+	if r.Level == gate.MaxLevel {
+		u.expectWayBack(old)
+	}
+}
+
+// expectWayBack returns to a release of the same level after the upgrade has been finished.
+func (u *upgraded) expectWayBack(old string) {
+	backup := filepath.Join(u.t.TempDir(), "backup")
+	u.lockctl(0, "", "freeze", "frozen", "--for", "30min", "--reason", "set before the way back")
+	u.lockctl(0, "", "snapshot", "save", backup)
+	expectExit(u.t, 0, "", old, "init", "--from", backup, "--data-dir", u.t.TempDir())
+	stop := u.load()
+	defer stop()
+	for _, n := range u.Nodes {
+		u.roll(old, n)
+		u.awaitProgress()
+	}
+	stop()
+	u.expectLevel(gate.MaxLevel)
+	u.lockctl(75, "set before the way back", "run", "--wait", "0", "frozen", "--", "true")
 }
