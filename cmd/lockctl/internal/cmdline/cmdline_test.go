@@ -124,7 +124,7 @@ func TestDurationsMayHaveDaysAndWeeks(t *testing.T) {
 			t.Errorf("%s: %v, %v", text, got, err)
 		}
 	}
-	for _, text := range []string{"", "d", "1day", "1.2.3d", "NaN", "1e9", "999999999d"} {
+	for _, text := range []string{"", "d", "1y", "1.2.3d", "NaN", "1e9", "999999999d"} {
 		if got := usualDuration(text); got != text {
 			t.Errorf("%q became %q", text, got)
 		}
