@@ -239,7 +239,7 @@ bench-clients: build ## compare each client with an etcd client, in its language
 	$(BUILD_ETCD)
 	bench/peers/callers/build.sh
 	cd bench/peers && $(GO) build -o ../../bin/peers/peers .
-	cd bench/peers && ../../bin/peers/peers -peers etcd -workloads C1,C2,J1 -clients 1,64,1024 -seconds 1.5 -java-warm-up 10s \
+	cd bench/peers && ../../bin/peers/peers -peers etcd -workloads C1,C2,J1,J5 -clients 1,64,1024 -seconds 1.5 -java-warm-up 10s \
 		-title 'The speed of the clients' -markdown ../../docs/bench/clients.md $(PEERSFLAGS)
 
 bench-peers: build ## compare lockd with etcd, ZooKeeper and Redis; writes docs/bench (22 minutes)

@@ -32,6 +32,7 @@ var quantities = map[string]quantity{
 	"J1":  {"median ms", "One job, ms (less is better)", true, true},
 	"J2":  {"median ms", "Python with one lock, ms (less is better)", true, true},
 	"J4":  {"cycles/s", "One Python thread, cycles a second", false, true},
+	"J5":  {"median ms", "One job without TLS, ms (less is better)", true, true},
 }
 
 // section has the lines of one workload.

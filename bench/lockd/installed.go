@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"time"
 
 	"lockd/bench/process"
@@ -31,6 +32,8 @@ type InstalledDriver struct {
 	Path, Lockctl string
 	// Fsync is added to each fsync of the nodes, once the cluster is set up.
 	Fsync time.Duration
+	// Plain makes the nodes listen on loopback, without TLS and without a user.
+	Plain bool
 }
 
 // Name is "lockd".
@@ -72,8 +75,10 @@ func (d InstalledDriver) Start(ctx context.Context, site system.Site) (system.Se
 	if c.Group, err = process.StartGroup(ctx, layout); err != nil {
 		return nil, err
 	}
-	if err := c.addUser(ctx); err != nil {
-		return nil, errors.Join(err, c.Close())
+	if !d.Plain {
+		if err := c.addUser(ctx); err != nil {
+			return nil, errors.Join(err, c.Close())
+		}
 	}
 	slowDown()
 	return c, nil
@@ -91,11 +96,23 @@ func (c *installed) joinLines() [][]string {
 	return joinLine.FindAllStringSubmatch(string(output), -1)
 }
 
+func (c *installed) url(node int) string {
+	scheme := "https"
+	if c.driver.Plain {
+		scheme = "http"
+	}
+	return fmt.Sprintf("%s://127.0.0.1:%d", scheme, c.port+portsPerNode*node)
+}
+
 func (c *installed) command(node int) process.Command {
 	port := c.port + portsPerNode*node
+	listen := fmt.Sprintf("0.0.0.0:%d", port)
+	if c.driver.Plain {
+		listen = fmt.Sprintf("127.0.0.1:%d", port)
+	}
 	args := []string{
 		"init", "--data-dir=" + c.file(node, ""), "--socket=" + c.file(node, ".sock"),
-		fmt.Sprintf("--listen=0.0.0.0:%d", port), fmt.Sprintf("--advertise=https://127.0.0.1:%d", port),
+		"--listen=" + listen, "--advertise=" + c.url(node),
 		fmt.Sprintf("--peer-listen=127.0.0.1:%d", port+1), fmt.Sprintf("--peer-advertise=127.0.0.1:%d", port+1),
 	}
 	if node > 0 {
@@ -171,7 +188,16 @@ func (c *installed) Job(lock string, command ...string) []string {
 	return append([]string{c.driver.Lockctl, "run", lock, "--"}, command...)
 }
 
-func (c *installed) Environment() []string { return []string{"LOCKD_CREDENTIALS=" + c.credentials()} }
+func (c *installed) Environment() []string {
+	if !c.driver.Plain {
+		return []string{"LOCKD_CREDENTIALS=" + c.credentials()}
+	}
+	var urls []string
+	for node := range nodes {
+		urls = append(urls, c.url(node))
+	}
+	return []string{"LOCKD_ADDR=" + strings.Join(urls, ",")}
+}
 
 func (c *installed) FsyncDelay() time.Duration { return c.driver.Fsync }
 

@@ -76,7 +76,7 @@ func parse(ctx context.Context, args []string, stderr io.Writer) (*options, erro
 	flags.StringVar(&w.pythonPath, "python-path", "../../clients/python", "`directory` that contains the package lockd")
 	flags.StringVar(&w.callers, "callers", "../../build/.callers", "`directory` with the programs of C1 and C2")
 	flags.StringVar(&w.libraries, "libraries", "", "comma-separated `names` of the rows of C1 and C2 (default: all)")
-	flags.DurationVar(&w.fsync, "fsync", 40*time.Millisecond, "`delay` of the slow disk of J1, J2 and J4; 0 omits it")
+	flags.DurationVar(&w.fsync, "fsync", 40*time.Millisecond, "`delay` of the slow disk of J1 to J5; 0 omits it")
 	flags.StringVar(&o.markdown, "markdown", "", "`file` for the tables, beside standard output")
 	flags.StringVar(&o.title, "title", "The limits of the servers", "`heading` of that file")
 	flags.StringVar(&o.svg, "svg", "", "`file` for the chart")

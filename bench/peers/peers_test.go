@@ -36,7 +36,7 @@ func TestWrongUsageIsSaid(t *testing.T) {
 func TestJobsRunOnBothDisks(t *testing.T) {
 	var out, progress strings.Builder
 	code := run(t.Context(), []string{
-		"-peers=etcd", "-workloads=J1,J2,J4", "-repeat=1", "-seconds=0.1", "-fsync=5ms", "-dir=" + t.TempDir(),
+		"-peers=etcd", "-workloads=J1,J2,J4,J5", "-repeat=1", "-seconds=0.1", "-fsync=5ms", "-dir=" + t.TempDir(),
 	}, &out, &progress)
 	if code == exitUsage {
 		t.Skipf("run 'make bench-test LENGTH=long' at the top of the tree: %s", progress.String())
@@ -47,7 +47,7 @@ func TestJobsRunOnBothDisks(t *testing.T) {
 	for _, part := range []string{
 		"| fast disk | median ms |", "| fsync of 5 ms | cycles/s |",
 		"| 3 | 2 |", // etcdctl grants a lease, puts a key and revokes the lease
-		"| lockd : etcd |", "| lockd : http.client |",
+		"| lockd : etcd |", "| lockd : http.client |", "J5: one job, without TLS",
 	} {
 		if !strings.Contains(out.String(), part) {
 			t.Errorf("no %q in\n%s", part, out.String())

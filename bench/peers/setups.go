@@ -101,7 +101,15 @@ func jobSetups(w *flagValues) (all []setup) {
 				lockd.InstalledDriver{Path: w.lockd, Lockctl: w.lockctl, Fsync: fsync},
 				true, "lockd", []string{"J1", "J2", "J4"},
 			},
-			setup{etcd.InstalledDriver{Path: w.etcd, Etcdctl: w.etcdctl, Fsync: fsync}, false, "etcd", []string{"J1"}})
+			setup{etcd.InstalledDriver{Path: w.etcd, Etcdctl: w.etcdctl, Fsync: fsync}, false, "etcd", []string{"J1"}},
+			setup{
+				lockd.InstalledDriver{Path: w.lockd, Lockctl: w.lockctl, Fsync: fsync, Plain: true},
+				true, "lockd", []string{"J5"},
+			},
+			setup{
+				etcd.InstalledDriver{Path: w.etcd, Etcdctl: w.etcdctl, Fsync: fsync, Plain: true},
+				false, "etcd", []string{"J5"},
+			})
 	}
 	return all
 }

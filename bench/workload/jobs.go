@@ -21,6 +21,7 @@ func Jobs() []Workload {
 		{"J1", "one job, with TLS and a user: `lockctl run a -- true` and `etcdctl lock a true`", asJob(commandJob)},
 		{"J2", "a Python program starts, takes one lock and exits, with TLS and a user", asJob(pythonJob)},
 		{"J4", "one Python thread acquires and releases a lock, with TLS and a user", asJob(pythonCycles)},
+		{"J5", "one job, without TLS: `lockctl run a -- true` and `etcdctl lock a true`", asJob(commandJob)},
 	}
 }
 
@@ -40,7 +41,7 @@ func asJob(run func(context.Context, jobBench) error) func(context.Context, *ben
 	}
 }
 
-// commandJob is J1.
+// commandJob is J1 and J5.
 func commandJob(ctx context.Context, b jobBench) error {
 	return b.measureJob(ctx, b.service.Job("a", "true"), b.service.Job("a", "cat", b.fifo()))
 }

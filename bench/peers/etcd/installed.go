@@ -24,6 +24,8 @@ type InstalledDriver struct {
 	Path, Etcdctl string
 	// Fsync is added to each fsync of the nodes, once the cluster is set up.
 	Fsync time.Duration
+	// Plain leaves out TLS and the user.
+	Plain bool
 }
 
 // Name is "etcd".
@@ -46,20 +48,30 @@ type installed struct {
 
 // Start returns when all servers are healthy and require a user.
 func (d InstalledDriver) Start(ctx context.Context, site system.Site) (system.Service, error) {
-	admin, err := writeCertificates(site.Dir)
-	if err != nil {
-		return nil, err
-	}
 	disk, slowDown := process.NewSlowDisk(d.Fsync)
-	c := &cluster{driver: Driver{Path: d.Path}, tls: admin, disk: disk}
-	if err := c.start(ctx, site); err != nil {
-		return nil, err
+	c := &cluster{driver: Driver{Path: d.Path}, disk: disk}
+	start := c.startWithUser
+	if d.Plain {
+		start = c.start
 	}
-	if err := c.addUser(ctx); err != nil {
-		return nil, errors.Join(fmt.Errorf("add a user: %w", err), c.Close())
+	if err := start(ctx, site); err != nil {
+		return nil, err
 	}
 	slowDown()
 	return &installed{c, d.Etcdctl, d.Fsync}, nil
+}
+
+func (c *cluster) startWithUser(ctx context.Context, site system.Site) (err error) {
+	if c.tls, err = writeCertificates(site.Dir); err != nil {
+		return err
+	}
+	if err := c.start(ctx, site); err != nil {
+		return err
+	}
+	if err := c.addUser(ctx); err != nil {
+		return errors.Join(fmt.Errorf("add a user: %w", err), c.Close())
+	}
+	return nil
 }
 
 // tlsArgs returns the flags with which a server requires certificates of clients and peers.
@@ -95,10 +107,13 @@ func (c *installed) Job(lock string, command ...string) []string {
 }
 
 func (c *installed) Environment() []string {
+	endpoints := "ETCDCTL_ENDPOINTS=" + strings.Join(c.endpoints(), ",")
+	if c.tls == nil {
+		return []string{endpoints}
+	}
 	user := certificateFile(c.dir, userName)
 	return []string{
-		"ETCDCTL_ENDPOINTS=" + strings.Join(c.endpoints(), ","), "ETCDCTL_CACERT=" + certificateFile(c.dir, caName),
-		"ETCDCTL_CERT=" + user, "ETCDCTL_KEY=" + user,
+		endpoints, "ETCDCTL_CACERT=" + certificateFile(c.dir, caName), "ETCDCTL_CERT=" + user, "ETCDCTL_KEY=" + user,
 	}
 }
 
