@@ -181,9 +181,15 @@ func recoverEverywhere(s *scene) {
 	for _, n := range s.c.Nodes {
 		s.lockctl(n, 1, "another cluster runs on a former member", "thaw", "--now")
 	}
-	s.loseDisk(s.n2)
-	s.loseDisk(s.n3)
-	s.n2.Start() // an empty node is no obstacle
+	for _, n := range s.c.Nodes[1:] {
+		s.lockctl(s.n1, 1, n.Name+" at "+n.PeerAddr, "thaw", "--now")
+		n.Kill()
+		endsWith(s.T, n, 0, "", "set-aside")
+		line := s.lockctl(s.n1, 0, "", "member", "invite", n.Name)
+		n.Command, n.Args = "join", strings.Fields(line)[3:5]
+		n.Start()
+	}
+	s.c.AwaitReady(s.c.Nodes...)
 	s.lockctl(s.n1, 0, "", "thaw", "--now")
 }
 

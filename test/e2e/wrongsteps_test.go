@@ -38,7 +38,7 @@ var wrongSteps = map[string]struct{ twice, interrupted, wrongNode, healthy cell 
 		healthy:     cell{long(joinTwice).joined()},
 	},
 	"lockd recover": {
-		twice:       cell{long(recoverTwice), short(recoverEverywhere)},
+		twice:       cell{long(recoverTwice), short(recoverEverywhere).joined()},
 		interrupted: cell{long(recoverKilled)},
 		wrongNode:   cell{short(foundOnListedNode), long(recoverWhileDown), short(clientsAfterWrongRecovery)},
 		healthy:     cell{short(allOnAMember), long(recoverWhilePaused), short(restartAfterWrongRecovery)},
