@@ -98,7 +98,7 @@ func TestADoubtfulCommandAsksAtATerminal(t *testing.T) {
 		{hold, "y\n", 0, true, true},
 		{run, "no\n", 64, true, false},
 		{run, "YES\n", 0, true, true},
-		{"lockctl run --any 1 --reason training $N $N-b $N-c -- true", "", 0, false, true},
+		{"lockctl run --any 1 --reason training $N-a $N-b $N-c -- lockctl run $N -- true", "", 0, false, true},
 		{`eval "$(lockctl lock acquire $N --export --reason two $N-words)"`, "n\n", 64, true, false},
 		// CMD gets what is typed after the answer.
 		{`lockctl run $N ssh -- sh -c 'read line; test "$line" = next'`, "y\nnext\n", 0, true, true},

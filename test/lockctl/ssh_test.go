@@ -105,7 +105,7 @@ func TestLockctlSSHQuotesForEveryShell(t *testing.T) {
 				export PATH=$PWD:$PATH SHELL=`+shell+`
 				printf '#!/bin/sh\npgrep -c -f "^lockctl fence.*"unicorn-$SHELL\n' >look; chmod +x look
 				lockctl run lines -- lockctl ssh web1 "echo unicorn-$SHELL 'a\\nb%s' >/dev/null
-				printenv LOCKD_REF LOCKD_SSH_LINE
+				env printenv LOCKD_REF LOCKD_SSH_LINE
 				look
 				true" 2>log; wc -c <log`, "lines\n0\n0"))
 		})

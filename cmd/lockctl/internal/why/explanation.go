@@ -267,7 +267,7 @@ func (e *Explanation) Steps() []Step {
 		}
 		switch command := advice.BreakCommand(e.Entry, h, "WHY"); {
 		case h.Session != "" && h.RunID != "":
-			all = append(all, Step{command, "stop " + h.RunID + " halfway; the next may overlap it"})
+			all = append(all, Step{command, "take it away: " + h.RunID + " stops halfway, and the next may overlap it"})
 		case h.RunID != "":
 			all = append(all, Step{command, "take it away from " + h.RunID + ", if no work relies on it"})
 		case !h.MinHoldUntil.IsZero():
