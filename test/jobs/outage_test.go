@@ -203,3 +203,24 @@ func TestASignalOrATimeoutEndsTheWaitForARelease(t *testing.T) {
 		t.Error("lockctl has ignored --timeout")
 	}
 }
+
+// The cluster returns after the timeout, while lockctl is still there. A release may come too late, but the session
+// must not be closed in its place.
+func TestALateReleaseKeepsItsOutcome(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	c := s.newScene(t, 0)
+	j := c.start("first", patient, "--ttl 10m --timeout 3s jobs/0/app -- $WORK")
+	c.awaitWorkers(j, 1)
+	finish := time.AfterFunc(time.Second, func() { _ = os.WriteFile(c.journal+".finish", nil, 0o644) })
+	defer finish.Stop()
+	outages["refused"](s.cluster, []*job{j}, 8*time.Second)
+	real.Await(t, patience, "lockctl exits", j.hasExited)
+	_, history := s.cluster.Leader().Get("/v1/history?ref=jobs/0/app")
+	if strings.Contains(string(history), `"closed"`) {
+		t.Errorf("the success is lost: %s", history)
+	}
+	if isReleased := strings.Contains(string(history), `"released"`); isReleased == strings.Contains(j.output(), "no success") {
+		t.Errorf("the history is %s, and lockctl says: %s", history, j.output())
+	}
+}

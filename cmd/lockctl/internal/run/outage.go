@@ -9,6 +9,25 @@ import (
 	"lockd/cmd/lockctl/internal/render"
 )
 
+// report releases the lock with the outcome f. Closing the session would overtake a late release and drop that
+// outcome, so the release gets the time of the closing instead.
+func (x *execution) report(ctx context.Context, f *failure) error {
+	release := func(ctx context.Context) error { return x.guard.Fail(ctx, f.cause()) }
+	err := x.persist(ctx, release)
+	if x.mustExpire || !isCutShort(err) {
+		return err
+	}
+	ctx, cancel := forCleanup(ctx, DefaultTimeout, maxCleanupTime)
+	defer cancel()
+	err = release(ctx)
+	x.mustExpire = isCutShort(err)
+	return err
+}
+
+func isCutShort(err error) bool {
+	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
+}
+
 // persist calls release, which must return when its context is done or the lease has ended. It waits out an
 // outage, unless ctx is done or the user has chosen a timeout.
 func (x *execution) persist(ctx context.Context, release func(context.Context) error) error {
@@ -45,7 +64,7 @@ func (x *execution) sayUnreleased(err error, hasSucceeded bool) {
 	switch {
 	case errors.Is(err, client.ErrLeaseExpired):
 		text = "the lock could not be released, because the cluster did not respond within --ttl " + ttlText(x.TTL)
-	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
+	case isCutShort(err):
 		text += "the cluster has not responded"
 	default:
 		text += render.ErrorText(err)

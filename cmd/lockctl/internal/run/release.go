@@ -80,7 +80,7 @@ func (x *execution) release(ctx context.Context, f *failure) bool {
 		notes = advice.Release{Kind: x.Kind, Names: names, Run: x.RunID, NamesSession: true}.
 			Notes(context.WithoutCancel(ctx), x.cluster)
 	}
-	err := x.persist(ctx, func(ctx context.Context) error { return x.guard.Fail(ctx, f.cause()) })
+	err := x.report(ctx, f)
 	hasExpiredSince := wasHeld && errors.Is(err, client.ErrLeaseExpired)
 	switch {
 	case errors.Is(err, client.ErrLost) && !hasExpiredSince:
