@@ -188,8 +188,16 @@ func recoverEverywhere(s *scene) {
 		line := s.lockctl(s.n1, 0, "", "member", "invite", n.Name)
 		n.Command, n.Args = "join", strings.Fields(line)[3:5]
 		n.Start()
+		if n == s.n2 { // it has never heard of n3
+			s.c.AwaitReady(n)
+			s.lockctl(n, 1, "n3 at "+s.n3.PeerAddr, "thaw", "--now")
+		}
 	}
 	s.c.AwaitReady(s.c.Nodes...)
+	s.c.Await(time.Minute, "n1 no longer reports n3", func() bool {
+		status, err := s.n1.Status()
+		return err == nil && len(status.Obstacles) == 0
+	})
 	s.lockctl(s.n1, 0, "", "thaw", "--now")
 }
 

@@ -89,8 +89,8 @@ type Config struct {
 	// IsContested reports whether the cluster is not yet thawed, and another one has called it. The server then
 	// sends clients to other nodes, except on the Unix socket. It must not block, and may be nil.
 	IsContested func() bool
-	// CheckThaw returns the reason why a thaw needs force, or nil. It may take seconds, and may be nil.
-	CheckThaw func(context.Context) error
+	// BeforeThaw updates the node's obstacles before a thaw reads them. It may take seconds, and may be nil.
+	BeforeThaw func(context.Context)
 	// Activity returns the answer to GET /v1/activity.
 	Activity func() api.Activity
 	// Logger gets the failures of the server, and a warning for each request that it refuses because

@@ -37,10 +37,13 @@ func (s *Server) checkContested(x *exchange) *api.Problem {
 	return s.config.checkContested(x.route, admission.IsLocal(x.r))
 }
 
-// checkThaw refuses a thaw if any member reports another cluster, or a former member runs one.
+// checkThaw refuses a thaw if any member reports another cluster.
 func (h *adminHandler) checkThaw(ctx context.Context) *api.Problem {
 	if err := h.config.Node.CatchUp(ctx); err != nil {
 		return operation.NodeProblem(err, nil)
+	}
+	if h.config.BeforeThaw != nil {
+		h.config.BeforeThaw(ctx)
 	}
 	status := h.config.Node.Status(ctx)
 	if !status.Counters.IsFrozen() {
@@ -50,12 +53,6 @@ func (h *adminHandler) checkThaw(ctx context.Context) *api.Problem {
 		if o.Kind == api.ObstacleOtherCluster {
 			return api.NewProblem(api.CodeThawRefused, fmt.Sprintf(`not thawed. %s reports: %s; %s. `+
 				`Forcing requires lockctl 0.5.0 or later, or "force": true in the request`, o.Member, o.Text, o.Remedy))
-		}
-	}
-	if h.config.CheckThaw != nil && !status.Counters.Freeze.Thawing {
-		if err := h.config.CheckThaw(ctx); err != nil {
-			return api.NewProblem(api.CodeThawRefused, fmt.Sprintf(
-				"not thawed: %v. Force the thaw only if that cluster has nothing to do with these locks", err))
 		}
 	}
 	return nil

@@ -54,7 +54,7 @@ func (d *daemon) newAPI(socketPath string) (*httpapi.Server, error) {
 	server.NodeName, server.ClusterID = memberid.Name(identity.ID), identity.Cluster
 	server.Version, server.Restart = process.Version, process.Restart
 	server.ClientURL, server.Hosts, server.Proxies, server.Socket = port.URL, port.Hosts, port.Proxies, socketPath
-	server.IsContested, server.CheckThaw = d.isContested, d.checkThaw
+	server.IsContested, server.BeforeThaw = d.isContested, d.askFormerPeers
 	server.RequireToken = d.requiresAuthentication()
 	server.OwnAuthority = port.SpeaksTLS() && process.Certificate == nil
 	server.Clock, server.MachineClock = d.node.Now, time.Now

@@ -86,6 +86,8 @@ type daemon struct {
 	outcomes      outcomes
 	// begun is set once hasBegun has found a log.
 	begun atomic.Bool
+	// formerTrouble is the result of the last askFormerPeers.
+	formerTrouble atomic.Pointer[error]
 	// rejoining restarts an empty node whose cluster was superseded.
 	rejoining sync.Once
 	// reloadingKeys is held during a reload of the cluster key. keysPending has a token after a failed one.
@@ -213,7 +215,7 @@ func (d *daemon) serve(ctx context.Context) (err error) {
 		"version", d.process.Version)
 	m := &maintenance{
 		Process: &d.process, logger: d.logger, reload: []func() error{d.reloadKeys}, alive: d.node.Alive,
-		loops:         []func(context.Context){d.sampleTable, d.runTrials, d.retryKeys, d.runGuard},
+		loops:         []func(context.Context){d.sampleTable, d.runTrials, d.retryKeys, d.runGuard, d.watchFormerPeers},
 		processGoesOn: d.isReexecuting.Load, told: &d.outcomes.manager,
 	}
 	if d.audit != nil {

@@ -57,7 +57,7 @@ func (d *daemon) obstacles() (found []cluster.Obstacle, isTrying bool) {
 		return nil, true
 	}
 	found, isTrying = d.trials.obstacles()
-	found = slices.Concat(found, d.taskObstacles(), d.outsiderObstacles())
+	found = slices.Concat(found, d.taskObstacles(), d.outsiderObstacles(), d.formerObstacles())
 	for i := range found {
 		found[i].Member = memberid.Name(d.member.Identity.ID)
 	}

@@ -85,11 +85,6 @@ func (d *daemon) outsiders() (callers []string) {
 // isContested is the httpapi.Config.IsContested of the node.
 func (d *daemon) isContested() bool { return len(d.guard.Callers()) > 0 }
 
-// checkThaw is its httpapi.Config.CheckThaw.
-func (d *daemon) checkThaw(ctx context.Context) error {
-	return d.member.CheckFormerPeers(ctx, d.config)
-}
-
 func (d *daemon) outsiderObstacles() []cluster.Obstacle {
 	callers := d.outsiders()
 	if len(callers) == 0 {

@@ -3,7 +3,6 @@ package enroll
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -28,17 +27,16 @@ func formerPeers(identity *datadir.Identity, book *addressbook.Book) string {
 	return strings.Join(slices.Compact(slices.Sorted(slices.Values(addresses))), " ")
 }
 
-// CheckFormerPeers returns an error if a member that a recovery has left behind answers for another cluster.
-func (m *Member) CheckFormerPeers(ctx context.Context, c *config.Config) error {
+// OtherClusters describes the members that a recovery has left behind, and that answer for another cluster.
+func (m *Member) OtherClusters(ctx context.Context, c *config.Config) (others []string, err error) {
 	addresses := strings.Fields(m.Identity.FormerPeers)
 	if len(addresses) == 0 {
-		return nil
+		return nil, nil
 	}
 	replies, err := (&Dir{config: c}).greetAll(ctx, m.Identity.ID, m.Keys.Current(), addresses)
 	if err != nil {
-		return fmt.Errorf("cannot ask the former members: %w", err)
+		return nil, err
 	}
-	var others []string
 	for _, r := range replies {
 		switch {
 		case errors.Is(r.err, clusterkey.ErrUnknownKey):
@@ -47,11 +45,5 @@ func (m *Member) CheckFormerPeers(ctx context.Context, c *config.Config) error {
 			others = append(others, memberid.Name(r.ID)+" at "+r.address)
 		}
 	}
-	if len(others) == 0 {
-		return nil
-	}
-	return fmt.Errorf("another cluster runs on a former member, and may grant the same locks: %s. "+
-		"Keep one cluster: the one that already serves, or else the one with the newest data. On the machines of "+
-		"the others, stop lockd and run `lockd set-aside`. Then let them join with `lockctl member invite NAME`",
-		strings.Join(others, ", "))
+	return others, nil
 }
