@@ -17,15 +17,33 @@ type Style struct {
 	WantsTree bool
 }
 
+// maxListed is gate.MaxBlockers, the number of holds after which a refusal stops listing them.
+const maxListed = 10
+
 // Occupied returns one clause for each name or freeze that is in the way. It is empty if p lists none.
 func (s Style) Occupied(p *api.Problem) string {
+	listed := len(p.Holders)
+	for i := range p.Conflicts {
+		listed += len(p.Conflicts[i].Holders)
+	}
+	if listed >= maxListed {
+		return s.clauses(p) + "; there may be more"
+	}
+	return s.clauses(p)
+}
+
+func (s Style) clauses(p *api.Problem) string {
 	if p.Key != "" && !p.Repeated || len(p.Holders) > 0 {
 		return s.Conflict("key "+Name(p.Key), p.Holders)
 	}
 	clauses := make([]string, 0, len(p.Conflicts))
 	for i := range p.Conflicts {
 		c := &p.Conflicts[i]
-		if len(c.Freezes) == 0 {
+		switch {
+		case len(c.Freezes) > 0:
+		case len(c.Holders) == 0 && c.Waiting == 0:
+			clauses = append(clauses, Name(c.Ref)+" has a queue above or below it, and other runs are ahead in that")
+		default:
 			clauses = append(clauses, s.Conflict(s.subject(c), c.Holders))
 		}
 		for _, f := range c.Freezes {

@@ -11,6 +11,7 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/gate"
 )
 
 func TestARefusalSaysWhatIsInTheWay(t *testing.T) {
@@ -29,6 +30,13 @@ func TestARefusalSaysWhatIsInTheWay(t *testing.T) {
 	go func() { _, _ = c.Lock(ctx, "no/queue", client.WithRun("writer")) }()
 	for must[*api.LockState](t)(c.LockGet(ctx, "no/queue")).WaiterCount == 0 {
 	}
+	for range gate.MaxBlockers + 1 {
+		held(c.RLock(ctx, "no/readers"))
+	}
+	held(c.RLock(ctx, "over/a"))
+	go func() { _, _ = c.Lock(ctx, "over", client.Tree()) }()
+	for must[*api.LockState](t)(c.LockGet(ctx, "over")).WaiterCount == 0 {
+	}
 
 	holder := fmt.Sprintf(`held by run job-9 since 20\S+ \(\S+\), deployer@\S+ \(pid %d\): v42$`, os.Getpid())
 	for _, tc := range []struct {
@@ -42,7 +50,9 @@ func TestARefusalSaysWhatIsInTheWay(t *testing.T) {
 		{errorOf(c.TryLock(ctx, "in", client.Tree())), "the tree in contains in/db, which is " + holder},
 		{errorOf(c.TryLock(ctx, "no/window")), "no/window is blocked until 20"},
 		{errorOf(c.TryLock(ctx, "no/delay")), "no/delay is blocked for the lock delay"},
-		{errorOf(c.TryLock(ctx, "no/queue", client.Shared())), "no/queue has a queue"},
+		{errorOf(c.TryLock(ctx, "no/queue", client.Shared())), "no/queue has a queue, and"},
+		{errorOf(c.TryLock(ctx, "over/b")), "over/b has a queue above or below it"},
+		{errorOf(c.TryLock(ctx, "no/readers")), `\(and 9 more\); there may be more$`},
 		{errorOf(c.Lock(ctx, "no/ref", client.WithRun("writer"))), "already waiting for another lock"},
 		{errorOf(c.AcquireKey(ctx, "no/key", append(who, client.Limit(1))...)), "limit 2 and cannot lower it; release"},
 	} {

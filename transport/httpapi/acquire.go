@@ -148,7 +148,7 @@ func (r *request) release(kind gate.Kind, op *gate.Release, f api.Failed, closes
 ) operation.Operation {
 	switch {
 	case f.Failure == "" && r.has("failure"):
-		r.refuseField("failure", "is empty; say what has failed, or leave it out")
+		r.refuseField("failure", "is empty; send any text if the work has failed, and leave it out after a success")
 	case f.Failure == "" && f.NoKeep:
 		r.refuseField("no_keep", "needs failure; a release without one keeps nothing")
 	case f.Failure != "" && op.Withdraw:
