@@ -84,7 +84,7 @@ Ctrl-Z stops CMD and lockctl, which then does not renew its lease. That counts l
 give an interactive program a --ttl of twice as long as you may be away.
 
   lockctl run --ttl 2m prod/db -- ./migrate.sh
-  lockctl run -n --reason nightly jobs/backup -- backup --full || exit
+  lockctl run --ttl 2m -n --reason nightly jobs/backup -- backup --full || exit
   lockctl run --ttl 2m -n -E 0 --min-hold 5m jobs/report -- ./report.sh  # from cron, everywhere
   lockctl run --ttl 2m --keep-on-failure 4h prod/db -- ./migrate.sh
   lockctl run --ttl 2m --through prod --reason INC-7 prod/shop -- ./hotfix.sh

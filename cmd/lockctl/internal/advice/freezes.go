@@ -188,8 +188,8 @@ func SayOtherFreezes(ctx context.Context, cluster *client.Client, out *render.Pr
 		return f.Ref == own.Ref && f.ID == own.ID || !locks.Covers(f.Ref, own.Ref) || endsFirst
 	})
 	if len(others) > 0 {
-		out.Say("%s was already frozen, and the end of this freeze does not change that:%s",
-			render.Name(own.Ref), freezeLines(others))
+		out.Say("%s was already frozen, and the end of this freeze does not change that:\n  %s%s", render.Name(own.Ref),
+			render.JoinFunc(render.Shown(others), "\n  ", render.Freeze), moreLine(len(others)-render.MaxShown))
 	}
 }
 

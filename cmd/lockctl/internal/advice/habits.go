@@ -87,8 +87,13 @@ func UnwantedValue(name string) string {
 // Package cli suggests something for each word.
 func suggestion(word, likely string) string {
 	name := strings.TrimLeft(likely, "-")
-	isTypo := smetrics.WagnerFischer(word, name, 1, 1, 1) <= min(2, len(word)/3)
-	if len(word) < 2 || len(name) < 2 || !isTypo && !isSameWord(word, name) && !strings.Contains(name, word) {
+	if len(word) < 2 || len(name) < 2 {
+		return ""
+	}
+	isSwapped := len(word) == len(name) && isSameWord(word, name)
+	isTypo := word[0] == name[0] && (isSwapped || smetrics.WagnerFischer(word, name, 1, 1, 1) <= min(2, len(word)/3))
+	// A part of a flag means that flag. A part of a command may be another word, as "free" is.
+	if isPartOfFlag := name != likely && strings.Contains(name, word); !isTypo && !isPartOfFlag {
 		return ""
 	}
 	return fmt.Sprintf(" Did you mean %q?", likely)

@@ -92,7 +92,8 @@ func (x *execution) release(ctx context.Context, f *failure) bool {
 		x.sayUnreleased(err, f == nil)
 	case x.KeepOnFailure > 0 && f != nil && f.counts:
 		x.status.Kept = true
-		x.Out.Say("%s, so %s is kept for %v. A retry with --run-id %s takes it over, and this releases it: %s",
+		x.Out.Say("%s, so %s is kept for %v. A retry with --run-id %s takes it over. "+
+			"This releases it, and would stop such a retry halfway: %s",
 			f.text, render.Name(strings.Join(names, ", ")), x.KeepOnFailure, render.Pasteable(x.RunID),
 			advice.ReleaseCommand(x.Kind, x.RunID, names...))
 	case f == nil:
@@ -125,7 +126,7 @@ func (x *execution) sayIfKeptAgain(ctx context.Context, names []string) bool {
 	}
 	for _, h := range state.Holds {
 		if name := h.Key + h.Ref; h.Kept && h.Failure != "" && slices.Contains(names, name) {
-			x.Out.Say("%s stays kept after its earlier failure. This releases it: %s",
+			x.Out.Say("%s stays kept after its earlier failure. This releases it, and would stop a retry halfway: %s",
 				render.Name(name), advice.ReleaseCommand(x.Kind, x.RunID, name))
 			return true
 		}
