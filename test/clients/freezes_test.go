@@ -51,11 +51,11 @@ func passesFreezes(x *trial) {
 	d.do(step{Do: "stops"}).want("stops " + both)
 	d.do(step{Do: "freezes", Names: []any{name, name + "/x"}, Options: options{"wait": 0}}).want("freezes " + both)
 	try(name, options{}).
-		want(`refused occupied .*prod is frozen: no deploys \(since 2.*, until 2.*; prod/db is frozen: moving.*`)
-	try(name, options{"through": "prod"}).want("refused occupied .*prod/db is frozen: moving disks .since 2.*")
-	try("prod", options{"through": "prod", "tree": true}).want("refused occupied .*prod/db is frozen.*")
+		wantOccupied(`.*prod is frozen: no deploys \(since 2.*, until 2.*; prod/db is frozen: moving.*`)
+	try(name, options{"through": "prod"}).wantOccupied(".*prod/db is frozen: moving disks .since 2.*")
+	try("prod", options{"through": "prod", "tree": true}).wantOccupied(".*prod/db is frozen.*")
 	try(name, options{"through": []string{"prod", name}}).want("held .*")
-	try("prod/cache", options{"outer_run_id": "another"}).want("refused occupied .*frozen.*")
+	try("prod/cache", options{"outer_run_id": "another"}).wantOccupied(".*frozen.*")
 	try("prod/cache", options{"outer_run_id": "deploy"}).want("held .*")
 	x.must(deploy.Release(x.Context()))
 
@@ -76,7 +76,7 @@ func leavesFailureKept(x *trial) {
 	d.do(step{Do: "lock", Lock: "other", Names: []any{"other"}}).want("held .*") // so that a shared session stays
 	d.do(step{Do: "fail", Options: options{"run_id": "v42", "keep_on_failure": 600, "reason": "build 7"}}).want("thrown")
 	d.do(step{Do: "lock", Options: options{"wait": 0}}).
-		want(`refused occupied .*: build 7 \(kept after a failure: .*no space left é+\).*`)
+		wantOccupied(`.*: build 7 \(kept after a failure: .*no space left é+\).*`)
 
 	retry := step{Do: "lock", Options: options{"run_id": "v42"}}
 	giveUp := func(holders int) {

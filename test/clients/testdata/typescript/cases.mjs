@@ -118,7 +118,7 @@ const cases = {
     const job = { waitMs: 0, minHoldMs: 3_600_000, untilSuccess: true };
     const timeOut = () => cancel.abort(new DOMException("too late", "TimeoutError"));
     await client.withLock("job", { ...job, signal: cancel.signal }, timeOut);
-    await assert.rejects(client.lock("job", job), /minHoldMs/);
+    await assert.rejects(client.lock("job", job), /min-hold/);
   },
 
   async inspection() {
