@@ -11,7 +11,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"time"
 
 	"lockd/bench/process"
@@ -32,7 +31,7 @@ type InstalledDriver struct {
 	Path, Lockctl string
 	// Fsync is added to each fsync of the nodes, once the cluster is set up.
 	Fsync time.Duration
-	// Plain makes the nodes listen on loopback, without TLS and without a user.
+	// Plain makes the nodes listen on loopback, without TLS. They still require an API token.
 	Plain bool
 }
 
@@ -75,10 +74,8 @@ func (d InstalledDriver) Start(ctx context.Context, site system.Site) (system.Se
 	if c.Group, err = process.StartGroup(ctx, layout); err != nil {
 		return nil, err
 	}
-	if !d.Plain {
-		if err := c.addUser(ctx); err != nil {
-			return nil, errors.Join(err, c.Close())
-		}
+	if err := c.addUser(ctx); err != nil {
+		return nil, errors.Join(err, c.Close())
 	}
 	slowDown()
 	return c, nil
@@ -188,16 +185,7 @@ func (c *installed) Job(lock string, command ...string) []string {
 	return append([]string{c.driver.Lockctl, "run", lock, "--"}, command...)
 }
 
-func (c *installed) Environment() []string {
-	if !c.driver.Plain {
-		return []string{"LOCKD_CREDENTIALS=" + c.credentials()}
-	}
-	var urls []string
-	for node := range nodes {
-		urls = append(urls, c.url(node))
-	}
-	return []string{"LOCKD_ADDR=" + strings.Join(urls, ",")}
-}
+func (c *installed) Environment() []string { return []string{"LOCKD_CREDENTIALS=" + c.credentials()} }
 
 func (c *installed) FsyncDelay() time.Duration { return c.driver.Fsync }
 
