@@ -1,32 +1,34 @@
 package jobs
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"lockd/client"
+	"lockd/internal/joblease"
 	"lockd/test/real"
 )
 
-var crowdSize = flag.Int("crowd", 1000, "the number of jobs of BenchmarkRunningJobs; each needs about 10 MB")
+var crowdSize = flag.Int("crowd", 1000, "the number of jobs of BenchmarkRunningJobs")
 
 // A crowd is many jobs of one user and one address.
 type crowd struct {
-	b       *testing.B
-	cluster *real.Cluster
-	jobs    []*exec.Cmd
-	exited  []<-chan struct{}
+	jobs   []*exec.Cmd
+	exited []<-chan struct{}
 }
 
 // startCrowd returns when all jobs hold their locks.
 func startCrowd(b *testing.B, c *real.Cluster, size int) *crowd {
-	all := &crowd{b: b, cluster: c}
+	all := new(crowd)
 	b.Cleanup(all.stop)
 	user := c.AddUser("ci", "lock jobs")
 	for i := range size {
@@ -67,12 +69,12 @@ func (c *crowd) stopped() (count int) {
 }
 
 // sum adds up the metrics of the nodes whose names and labels match the pattern.
-func (c *crowd) sum(pattern string, nodes ...*real.Node) (total float64) {
+func sum(b *testing.B, pattern string, nodes ...*real.Node) (total float64) {
 	for _, n := range nodes {
 		_, body := n.Get("/metrics")
 		found := regexp.MustCompile(`(?m)^`+pattern+` (\S+)$`).FindAllSubmatch(body, -1)
 		if found == nil && !strings.Contains(pattern, "429") {
-			c.b.Fatalf("%s has no metric %s", n.Name, pattern)
+			b.Fatalf("%s has no metric %s", n.Name, pattern)
 		}
 		for _, match := range found {
 			value, _ := strconv.ParseFloat(string(match[1]), 64) // the format of Prometheus
@@ -85,23 +87,44 @@ func (c *crowd) sum(pattern string, nodes ...*real.Node) (total float64) {
 // BenchmarkRunningJobs measures what the renewals of default jobs cost. One operation is a second.
 func BenchmarkRunningJobs(b *testing.B) {
 	c := real.Found(b, binaries)
-	all := startCrowd(b, c, *crowdSize)
+	guards := holdAsJobs(b, c, *crowdSize)
 	real.Pause(b.Context(), 15*time.Second) // a client may change to the leader after some requests
 	const cpu = "process_cpu_seconds_total"
 	leader, followers := c.Leader(), c.Followers()
-	leaderBefore, followersBefore := all.sum(cpu, leader), all.sum(cpu, followers...)
+	leaderBefore, followersBefore := sum(b, cpu, leader), sum(b, cpu, followers...)
 	for b.Loop() {
 		real.Pause(b.Context(), time.Second)
 	}
 	percent := 100 / b.Elapsed().Seconds()
-	b.ReportMetric((all.sum(cpu, leader)-leaderBefore)*percent, "%CPU/leader")
-	b.ReportMetric((all.sum(cpu, followers...)-followersBefore)*percent/2, "%CPU/follower")
-	b.ReportMetric(all.sum("process_resident_memory_bytes", leader)/(1<<20), "MiB/leader")
-	refused := all.sum(`lockd_http_refused_total\{.*\}`, c.Nodes...) + all.sum(`lockd_\w+_total\{.*"429".*\}`, c.Nodes...)
+	b.ReportMetric((sum(b, cpu, leader)-leaderBefore)*percent, "%CPU/leader")
+	b.ReportMetric((sum(b, cpu, followers...)-followersBefore)*percent/2, "%CPU/follower")
+	b.ReportMetric(sum(b, "process_resident_memory_bytes", leader)/(1<<20), "MiB/leader")
+	refused := sum(b, `lockd_http_refused_total\{.*\}`, c.Nodes...) + sum(b, `lockd_\w+_total\{.*"429".*\}`, c.Nodes...)
 	b.ReportMetric(refused, "refusals")
-	if stopped := all.stopped(); stopped > 0 || refused > 0 {
-		b.Errorf("%d jobs were stopped, and %v requests refused", stopped, refused)
+	lost := slices.DeleteFunc(guards, func(g *client.Guard) bool { return g.Err() == nil })
+	if len(lost) > 0 || refused > 0 {
+		b.Errorf("%d locks were lost, and %v requests refused", len(lost), refused)
 	}
+}
+
+// holdAsJobs gives each lock a client of its own, with lockctl's renewals. A thousand processes would
+// take the processors of a small machine from the nodes.
+func holdAsJobs(b *testing.B, c *real.Cluster, count int) (guards []*client.Guard) {
+	config := client.Config{Credentials: c.AddUser("ci", "lock jobs"), Addrs: client.SplitAddrs(c.URLs())}
+	config.Margin = joblease.Margin(client.DefaultTTL, joblease.DefaultKillAfter(client.DefaultTTL))
+	for i := range count {
+		own, err := client.New(config)
+		if err != nil {
+			b.Fatal(err)
+		}
+		b.Cleanup(func() { _ = own.Close(context.Background()) }) // the verdict is known by then
+		guard, err := own.Lock(joblease.Mark(b.Context()), fmt.Sprint("jobs/", i), client.OwnSession())
+		if err != nil {
+			b.Fatalf("job %d: %v", i, err)
+		}
+		guards = append(guards, guard)
+	}
+	return guards
 }
 
 // BenchmarkSilentLeader counts the default jobs that are stopped if the leader falls silent on slow disks.
