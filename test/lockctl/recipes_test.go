@@ -46,24 +46,24 @@ var ciSystems = map[string]struct{ needs, check string }{
 	"GitLab": {"", `
 		lockctl lock acquire prod/shop --run-id first >/dev/null
 		for push in $(seq 9); do
-			(CI_PIPELINE_IID=$push sh -c "$(sed -n 's/^ *- //p' .gitlab-ci.yml)" 2>>log; echo $? >>codes) &
+			(CI_PIPELINE_IID=$push sh -c "$(sed -n '/script:/,$s/^ *- //p' .gitlab-ci.yml)" 2>>log; echo $? >>codes) &
 		done
 		until test "$(grep -sc superseded log)" = 8; do sleep 0.1; done
 		lockctl lock release prod/shop --run-id first >/dev/null; wait
-		test $(grep -cx "$(sed -n 's/ *exit_codes: //p' .gitlab-ci.yml)" codes),$(grep -cx 0 codes) = 8,1 || cat codes
+		test $(grep -cx 75 codes),$(grep -cx 0 codes) = 8,1 || cat codes
+		grep allow_failure .gitlab-ci.yml
 		lockctl why prod/shop | grep -q 'granted is 9' || echo the newest build has not run
 		echo prod/shop | diff - ran`},
 	"GitHub": {"", `
-		sed '1,/run: |/d; /- if:/,$d' deploy.yml >step.sh; export SECRET=$(cat credentials) RUNNER_TEMP=$PWD
-		cancels() (gh() { echo "$@"; false; }; eval "$(sed '1,/- if:/d' deploy.yml | sed '1,/run: |/d')")
+		sed '1,/run: |/d' deploy.yml >step.sh; export SECRET=$(cat credentials) RUNNER_TEMP=$PWD
 		step='env --default-signal=INT -u LOCKD_ADDR -u LOCKD_TOKEN GITHUB_RUN_NUMBER=7 bash -e step.sh'
 		lockctl lock acquire prod/shop --run-id first >/dev/null
 		mkdir older; RUNNER_TEMP=older $step 2>older/log & older=$!; await 'grep waiting older/log'
 		$step 2>log & await 'grep waiting log'; kill -INT $! # as the runner cancels a step
-		wait $older; RUNNER_TEMP=older cancels | grep -q 'run cancel' || echo the run that gave up is not cancelled
+		wait $older; test $? = 75 || echo the run that gave up is not red
 		await 'lockctl list prod/shop -o plain | cut -f4 | grep -x 0'
 		lockctl lock release prod/shop --run-id first >/dev/null; wait
-		cancels; $step 2>log || cat log
+		$step 2>log || cat log
 		echo prod/shop | diff - ran`},
 	"Jenkins": {"pgrep", jenkinsCheck},
 }
@@ -89,7 +89,7 @@ var recipesWithTargets = map[string]func(t *testing.T, page string){
 // jenkinsCheck runs the sh step of the Jenkinsfile. abort signals the processes of a step as Jenkins's
 // ProcessTree.killRecursively does: children first, each once, with one deadline for all to exit.
 const jenkinsCheck = `
-	sed -n "s/^ *script: '\(.*\)'$/\1/p" Jenkinsfile >script.sh
+	sed -n "s/^ *sh script: '\(.*\)'$/\1/p" Jenkinsfile >script.sh
 	export LOCKD_CREDENTIALS=$PWD/credentials BUILD_URL=https://ci.example.com/job/shop/7/ BUILD_NUMBER=7
 	build() { rm -f started; env -u LOCKD_ADDR -u LOCKD_TOKEN sh -xe script.sh >log 2>&1 & step=$!; }
 	tree() { for child in $(pgrep -P $1); do tree $child; done; echo $1; }

@@ -28,7 +28,7 @@ const springCheck = `
 	}
 	instance 'reporting with token 1'
 	await 'lockctl history jobs/report | grep released'
-	instance 'skipping: occupied: jobs/report is blocked until * minHold *'
+	instance 'skipping: occupied: jobs/report is blocked until * min-hold *'
 	kill "${instances[@]}"`
 
 // springShutdown sends SIGTERM during a job. The lock must stay until the job reads a line and stops.
