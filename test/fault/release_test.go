@@ -247,7 +247,6 @@ func (u *upgraded) expectWayBack(old string) {
 	backup := filepath.Join(u.t.TempDir(), "backup")
 	u.lockctl(0, "", "freeze", "frozen", "--for", "30min", "--reason", "set before the way back")
 	u.lockctl(0, "", "snapshot", "save", backup)
-	expectExit(u.t, 0, "", old, "init", "--from", backup, "--data-dir", u.t.TempDir())
 	stop := u.load()
 	defer stop()
 	for _, n := range u.Nodes {
@@ -257,4 +256,12 @@ func (u *upgraded) expectWayBack(old string) {
 	stop()
 	u.expectLevel(gate.MaxLevel)
 	u.lockctl(75, "set before the way back", "run", "--wait", "0", "frozen", "--", "true")
+
+	restored := real.NewClosed(u.t, u.bin, 1)
+	n := restored.Nodes[0]
+	n.Command, n.Args = "init", []string{"--from", backup}
+	restored.StartAll()
+	if _, freezes := n.Get("/v1/freezes?ref=frozen"); !strings.Contains(string(freezes), "set before the way back") {
+		u.t.Errorf("the release has not restored today's backup: %s", freezes)
+	}
 }
