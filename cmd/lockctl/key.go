@@ -97,9 +97,11 @@ func (a *app) holdingRun(c *cli.Context) (string, error) {
 	case c.String("run-id") != "":
 		return c.String("run-id"), nil
 	case run == "":
-		return "", exit.Usagef("%s: which run holds it? Add the --run-id with which your script has acquired it", c.Command.HelpName)
+		return "", exit.Usagef("%s: which run holds it? Add the --run-id with which your script has acquired it",
+			c.Command.HelpName)
 	case slices.Contains(strings.Split(a.env.Get(lockenv.OuterRuns), "\n"), run):
-		return "", exit.Usagef("%s: the \"lockctl run\" around this script holds the lock and releases it at the end. With --run-id %s, this changes it now, and a release stops this script",
+		return "", exit.Usagef("%s: the \"lockctl run\" around this script holds the lock and releases it at the "+
+			"end. With --run-id %s, this changes it now, and a release stops this script",
 			c.Command.HelpName, render.Pasteable(run))
 	}
 	return run, nil

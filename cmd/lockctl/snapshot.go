@@ -157,7 +157,8 @@ the sessions from before. Grants begin when the longest of their TTLs has expire
   sudo lockctl thaw`,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "now", Usage: "grant at once, because you know that no client still relies on a lease"},
-			&cli.BoolFlag{Name: "force", Usage: "thaw even if another cluster has contacted this one, or runs on a former member"},
+			&cli.BoolFlag{Name: "force",
+				Usage: "thaw even if another cluster has contacted this one, or runs on a former member"},
 		},
 		Action: a.request(0, 1, func(ctx context.Context, r *request) error {
 			if len(r.args) > 0 {

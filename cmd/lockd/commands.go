@@ -108,7 +108,8 @@ func (p *program) setupCommand(command *cli.Command, write func(*cli.Context, *e
 func (p *program) initCommand() *cli.Command {
 	return p.setupCommand(&cli.Command{
 		Name: "init", Usage: "create a cluster with this node and print how others join it",
-		Flags: withTokenFlags(&cli.StringFlag{Name: "from", Usage: "begin with the backup in `FILE`, or on stdin for -"}),
+		Flags: withTokenFlags(&cli.StringFlag{Name: "from",
+			Usage: "begin with the backup in `FILE`, or on stdin for -"}),
 	}, func(c *cli.Context, dir *enroll.Dir) error {
 		if c.IsSet("from") {
 			return dir.Restore(c.Context, c.String("from"), tokenOptions(c))

@@ -118,7 +118,8 @@ var layers = map[string]layer{
 	},
 	"transport/httpapi/internal/operation": {
 		inside: []string{"api", "cluster", "fsm/access", "gate", attributes, refusal,
-			"transport/httpapi/internal/admission", "transport/httpapi/internal/problem", "transport/httpapi/internal/readmodel"},
+			"transport/httpapi/internal/admission", "transport/httpapi/internal/problem",
+			"transport/httpapi/internal/readmodel"},
 		outside: []string{jsonv2},
 		never:   []string{"log", "log/slog"},
 	},

@@ -191,7 +191,9 @@ func TestASignalOrATimeoutEndsTheWaitForARelease(t *testing.T) {
 		c.check(os.WriteFile(c.journal+".finish", nil, 0o644))
 		jobs = append(jobs, j)
 	}
-	real.Await(t, patience, "lockctl keeps trying", func() bool { return strings.Contains(jobs[0].output(), keepsTrying) })
+	real.Await(t, patience, "lockctl keeps trying", func() bool {
+		return strings.Contains(jobs[0].output(), keepsTrying)
+	})
 	jobs[0].signalGroup(syscall.SIGTERM)
 	for _, j := range jobs {
 		real.Await(t, patience, "lockctl exits", j.hasExited)
@@ -220,7 +222,8 @@ func TestALateReleaseKeepsItsOutcome(t *testing.T) {
 	if strings.Contains(string(history), `"closed"`) {
 		t.Errorf("the success is lost: %s", history)
 	}
-	if isReleased := strings.Contains(string(history), `"released"`); isReleased == strings.Contains(j.output(), "no success") {
+	isReleased := strings.Contains(string(history), `"released"`)
+	if isReleased == strings.Contains(j.output(), "no success") {
 		t.Errorf("the history is %s, and lockctl says: %s", history, j.output())
 	}
 }

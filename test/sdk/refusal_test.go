@@ -65,7 +65,8 @@ func TestARefusalSaysWhatIsInTheWay(t *testing.T) {
 func TestADeadlineTellsContentionFromAnOutage(t *testing.T) {
 	nodes := must[[]*lockd](t)(startCluster(1))
 	ctx := within(t)
-	must[*api.LockAcquired](t)(openAt(t, []string{nodes[0].url}).LockAcquire(ctx, api.LockAcquire{Ref: "a", RunID: "r"}))
+	holder := openAt(t, []string{nodes[0].url})
+	must[*api.LockAcquired](t)(holder.LockAcquire(ctx, api.LockAcquire{Ref: "a", RunID: "r"}))
 	var clients []*client.Client
 	for _, isPlain := range []bool{false, true} {
 		clients = append(clients, must[*client.Client](t)(client.New(client.Config{

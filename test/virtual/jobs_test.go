@@ -86,6 +86,7 @@ func (r *round) watchJob(j *job) {
 	r.mu.Unlock()
 	mayBeStopped := j.ttl == defaultTTL && r.sync > tolerableSync && outage > jobOutages[defaultTTL]
 	if j.isStopped() && !mayBeStopped {
-		r.violated("%v are healthy, and a job with a TTL of %v is stopped after an outage of %v", r.healthy, j.ttl, outage)
+		r.violated("%v are healthy, and a job with a TTL of %v is stopped after an outage of %v",
+			r.healthy, j.ttl, outage)
 	}
 }

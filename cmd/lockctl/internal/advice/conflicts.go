@@ -128,8 +128,8 @@ func whyKept(ctx context.Context, cluster *client.Client, run string, give api.L
 		return fmt.Sprintf("run %s belongs to user %s, and only that user can release it; see \"lockctl break --help\"",
 			run, cmp.Or(state.Holders[0].User, api.UserNobody))
 	case len(state.Holders) > 0 && state.Holders[0].Session != "":
-		return render.Conflict("it", state.Holders) + "\n  That job may still be at work. Let it finish, or cancel it " +
-			"where it runs. If it is dead, its lock expires by itself"
+		return render.Conflict("it", state.Holders) + "\n  That job may still be at work. Let it finish, " +
+			"or cancel it where it runs. If it is dead, its lock expires by itself"
 	case len(state.Holders) > 0:
 		return render.Conflict("it", state.Holders) + "\n  Only if no work relies on that hold, add --run-id " +
 			render.Pasteable(state.Holders[0].RunID)

@@ -269,7 +269,8 @@ func (l *Line) isAttended() bool {
 func (l *Line) askToLock(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, questionTime)
 	defer cancel()
-	typed, err := l.ask(ctx, fmt.Sprintf("Lock them? Without an answer, lockctl does so in %v. Type y or n: ", questionTime))
+	typed, err := l.ask(ctx,
+		fmt.Sprintf("Lock them? Without an answer, lockctl does so in %v. Type y or n: ", questionTime))
 	switch {
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, io.EOF):
 		l.Out.Say("no answer: continuing, as in a script")

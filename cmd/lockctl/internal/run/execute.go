@@ -249,7 +249,7 @@ func (x *execution) releaseAfter(ctx context.Context, process *supervise.Process
 		if !outcome.Cancelled {
 			because = "the job got a HUP, and may have stopped early. To ignore HUP, start lockctl with nohup"
 		}
-		if f := x.keptCancellation(got.Signal); f != nil {
+		if f := x.keptCancellation(got.Signal); outcome.Cancelled && f != nil {
 			x.release(ctx, f)
 		} else {
 			x.abandon(ctx)

@@ -260,10 +260,12 @@ func (e *Explanation) Steps() []Step {
 	all = append(all, e.freezeSteps()...)
 	for _, h := range render.Shown(e.Holders) {
 		if h.Kept {
-			all = append(all, Step{advice.ReleaseCommand(e.Kind, h.RunID, e.Name), "release it after a repair, as its user"})
+			command := advice.ReleaseCommand(e.Kind, h.RunID, e.Name)
+			all = append(all, Step{command, "release it after a repair, as its user"})
 		}
 		if h.Kept && h.User != "" {
-			all = append(all, Step{advice.LiftCommand(e.Kind, e.Name, h), "release it after a repair, with break permission"})
+			command := advice.LiftCommand(e.Kind, e.Name, h)
+			all = append(all, Step{command, "release it after a repair, with break permission"})
 		}
 		switch command := advice.BreakCommand(e.Entry, h, "WHY"); {
 		case h.Session != "" && h.RunID != "":

@@ -42,8 +42,8 @@ func (d *daemon) askFormerPeers(ctx context.Context) {
 	case err != nil:
 		d.formerTrouble.Store(new(fmt.Errorf("cannot ask the former members whether they run a cluster: %w", err)))
 	case len(others) > 0:
-		d.formerTrouble.Store(new(fmt.Errorf("another cluster runs on a former member, and may grant the same locks: %s",
-			strings.Join(others, ", "))))
+		d.formerTrouble.Store(new(fmt.Errorf(
+			"another cluster runs on a former member, and may grant the same locks: %s", strings.Join(others, ", "))))
 	default:
 		d.formerTrouble.Store(nil)
 	}

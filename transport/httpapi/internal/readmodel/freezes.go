@@ -61,7 +61,7 @@ func Conflict(c *gate.Conflict, now time.Time) api.Conflict {
 	conflict := api.Conflict{
 		Ref: c.Name.Text, Holders: t.holds(c.Holders), Waiting: c.Waiting, Freezes: t.freezes(c.Freezes),
 	}
-	for i := range c.Holders { // whoever may read a name may read its tree, and sees the tree locks above it
+	for i := range c.Holders { // a user who may read a name may also read its tree, and the tree locks above it
 		conflict.Holders[i].Ref = c.Holders[i].Name.Text
 	}
 	if len(c.Freezes) > 0 {
