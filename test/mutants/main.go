@@ -19,7 +19,7 @@ import (
 const shownLines = 20
 
 func main() {
-	since := flag.String("since", "main", "without arguments, run the mutants affected by changes since this `commit`")
+	since := flag.String("since", "", "also run the mutants affected by changes since this `commit` (without arguments: main)")
 	jobs := flag.Int("jobs", 1, "how many mutants to run at a time")
 	flag.Parse()
 	if err := run(flag.Args(), *since, max(*jobs, 1)); err != nil {
@@ -33,12 +33,10 @@ func run(names []string, since string, jobs int) error {
 	if err != nil {
 		return err
 	}
-	var selected []mutant
-	if len(names) > 0 {
-		selected, err = selectNamed(all, names)
-	} else {
-		selected, err = selectChanged(all, ".", since)
+	if len(names) == 0 && since == "" {
+		since = "main"
 	}
+	selected, err := selectMutants(all, ".", names, since)
 	if err != nil {
 		return err
 	}

@@ -81,17 +81,18 @@ func TestChangesSelectTheirMutants(t *testing.T) {
 	for _, args := range []string{"init", "add .", "commit -m base", "tag base"} {
 		mustGit(args)
 	}
-	for _, step := range []struct{ file, text, want string }{
-		{"a/other.go", "", ""},
-		{"a/x.go", "", "a"},
-		{tablesDir + "/t.txt", table + "\n" + sampleRow("d"), "ad"},
-		{"b/x_test.go", "", "abd"},
-		{"c/testdata/x", "", "abcd"},
+	for _, step := range []struct{ file, text, named, want string }{
+		{"a/other.go", "", "", ""},
+		{"a/x.go", "", "", "a"},
+		{"a/x.go", "edited", "a c", "ac"},
+		{tablesDir + "/t.txt", table + "\n" + sampleRow("d"), "", "ad"},
+		{"b/x_test.go", "", "", "abd"},
+		{"c/testdata/x", "", "", "abcd"},
 	} {
 		write(t, root, step.file, step.text)
 		all, err := loadTables(os.DirFS(root))
 		must(t, err)
-		selected, err := selectChanged(all, root, "base")
+		selected, err := selectMutants(all, root, strings.Fields(step.named), "base")
 		must(t, err)
 		got := ""
 		for _, m := range selected {

@@ -7,6 +7,21 @@ import (
 	"strings"
 )
 
+// selectMutants returns the mutants that names select and, unless since is empty, those that have changed.
+func selectMutants(all []mutant, root string, names []string, since string) ([]mutant, error) {
+	if since == "" {
+		return selectNamed(all, names)
+	}
+	changed, err := selectChanged(all, root, since)
+	if err != nil {
+		return nil, err
+	}
+	for _, m := range changed {
+		names = append(slices.Clip(names), m.name)
+	}
+	return selectNamed(all, names)
+}
+
 // selectNamed returns the mutants that names select. Each is a mutant's name, a table's name or "all".
 func selectNamed(all []mutant, names []string) ([]mutant, error) {
 	for _, name := range names {

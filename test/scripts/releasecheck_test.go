@@ -69,6 +69,7 @@ func TestAfterAFixOnlyTheAffectedSuitesRunAgain(t *testing.T) {
 		{"clients/python/setup.py", "ci, bench-test, clients, interop, versions oldest, versions newest, mutants since"},
 		{"test/lockctl/testdata/script/top.txtar", "ci, e2e, race, interop, mutants since"},
 		{"test/interop/testdata/differences.txt", "ci, interop"},
+		{"cluster/node_test.go", "ci, search, fuzz, race, mutants since"},
 		{"test/real/proxy.go", withAllMutants},
 		{"gate/acquire.go", everything},
 		{"an unknown/file", everything},
@@ -78,6 +79,27 @@ func TestAfterAFixOnlyTheAffectedSuitesRunAgain(t *testing.T) {
 	}
 	c.succeeds("git mv gate/acquire.go CONTRIBUTING.md && git commit -q --amend -m moved")
 	c.checkRuns(everything)
+}
+
+func TestOnlyTheMissedMutantsRunAgain(t *testing.T) {
+	c := newReleaseClone(t)
+	c.commit("test/mutants/tables/gate.txt", "mutant one\n\nmutant two\n\nmutant three\n")
+	const verdicts = "echo 'caught one'; echo 'SURVIVED two'; echo 'UNSOUND three'; echo 'STALE removed'; "
+	for _, run := range []struct{ output, want string }{
+		{verdicts + "echo 'mutants: interrupted'", "mutants all"},
+		{verdicts + "echo 'mutants: 3 of 4 not caught'", "mutants all"},
+		{"echo 'caught two'; echo 'TIMEOUT three'; echo 'mutants: 1 of 2 not caught'", "mutants two three since"},
+	} {
+		c.write(".git/mutants", run.output+"; exit 1")
+		c.fails("make release-check SUITE=mutants", "mutants          DUE")
+		if got := c.ran(); got != run.want {
+			t.Fatalf("ran %q, want %q", got, run.want)
+		}
+	}
+	c.succeeds("rm .git/mutants && make release-check SUITE=mutants")
+	if got, want := c.ran(), "mutants three since"; got != want {
+		t.Errorf("ran %q, want %q", got, want)
+	}
 }
 
 func TestOnlyAWholeSuiteOnCommittedFilesCounts(t *testing.T) {
