@@ -66,8 +66,9 @@ Signals to lockctl reach CMD and what it has started, once. With --kill-mode mix
 CMD alone, which suits a program that stops its own workers. After TERM, Ctrl-C or a hang-up,
 or if a signal kills CMD, lockctl stops CMD's remaining processes before it releases the
 lock. That can take up to --kill-after. Without --wait-all, it does the same after exit code 143,
-but only if CMD leaves a worker in its own process group, and not just a daemon. If the lock is
-lost, the default --kill-after applies unless --ttl is more than twice your value.
+but only if a process remains in CMD's process group. A daemon has left that group, and so has a
+worker under "timeout" or "set -m": use --wait-all for such workers. If the lock is lost, the
+default --kill-after applies unless --ttl is more than twice your value.
 
 lockctl cannot stop processes of another user: for a job that needs root, run "sudo lockctl
 run", not "lockctl run REF -- sudo". Nor can it stop what a service does for CMD, as with
