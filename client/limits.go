@@ -74,8 +74,9 @@ const (
 	// pause between two keepalives with DefaultTTL.
 	aliveTime = 6 * time.Second
 	// minAvoidance is how long a node that has failed is not asked while another one is
-	// well. It doubles with each failure in a row, up to maxAvoidance.
-	minAvoidance = 2 * time.Second
+	// well. It doubles with each failure in a row, up to maxAvoidance. It outlasts the first
+	// attempts at two other nodes, or a call would take turns among nodes that are cut off.
+	minAvoidance = 2*firstTimeout + time.Second
 	maxAvoidance = time.Minute
 	// minBackoff doubles with each failure in a row, up to maxBackoff.
 	minBackoff = 25 * time.Millisecond

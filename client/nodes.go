@@ -185,7 +185,7 @@ func (n *nodes) isAlive(at *node) bool {
 	return time.Since(at.lastSign) < aliveTime
 }
 
-// responded records that at has answered a probe.
+// responded records that at has answered a probe, and knows a leader.
 func (n *nodes) responded(at *node) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

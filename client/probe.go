@@ -92,7 +92,9 @@ func (c *Client) probe(ctx context.Context, at *node, urgent bool) probed {
 		return probed{at: at, outcome: outcome{err: errNoAnswer}} // the caller did not wait for it
 	}
 	if err == nil && response.Node != "" && response.Status == http.StatusOK {
-		c.nodes.responded(at)
+		if response.Leader != "" { // otherwise the next attempt must ask again: the node may be cut off
+			c.nodes.responded(at)
+		}
 		return probed{at: at, knowsLeader: response.Leader != ""}
 	}
 	o := c.judge(&call{Request: wire.Request{Method: http.MethodGet}}, at, response, err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -175,6 +176,35 @@ func TestAProbeOfAnOpenStreamNeedsAnAnswer(t *testing.T) {
 		t.Error("a node that stands still passes the probe")
 	}
 	<-posts
+}
+
+func TestAProbeLearnsOfALeaderThatWasElectedAfterTheStreamOpened(t *testing.T) {
+	var leader atomic.Pointer[api.Leader]
+	transport, node := serve(t, func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set(api.HeaderNode, "n1")
+		conn, err := websocket.Accept(w, r, nil)
+		for err == nil {
+			var message []byte
+			_, message, err = conn.Read(r.Context())
+			requests, _ := api.UnmarshalStreamRequests(message) // none after an error
+			for _, request := range requests {
+				// Even a refusal is a sign of life.
+				messages := []api.StreamMessage{{ID: request.ID, Status: http.StatusForbidden}}
+				if leader.Load() != nil {
+					messages = slices.Insert(messages, 0, api.StreamMessage{Leader: leader.Load()})
+				}
+				answer, _ := api.Marshal(messages)
+				err = conn.Write(r.Context(), websocket.MessageText, answer)
+			}
+		}
+	})
+	for transport.stream(t.Context(), node) == nil {
+	}
+	leader.Store(&api.Leader{ClientURL: "http://n2", Term: 2})
+	response, err := transport.Probe(t.Context(), node, true)
+	if err != nil || response.Status != http.StatusOK || response.Leader != "http://n2" {
+		t.Errorf("%+v, %v", response, err)
+	}
 }
 
 func TestAStreamReportsThatARequestIsQueued(t *testing.T) {

@@ -244,6 +244,11 @@ func (t *Transport) Probe(ctx context.Context, node string, urgent bool) (*Respo
 		return t.doHTTP(ctx, node, &Request{Method: http.MethodGet, Path: "/livez", Urgent: urgent})
 	case s.opened.After(asked): // the node has just answered
 		return s.probeResponse(), nil
+	case s.probeResponse().Leader == "": // a node names a new leader with its next response, but not with a pong
+		if _, err := s.route.probe(ctx); err != nil {
+			return nil, err
+		}
+		return s.probeResponse(), nil
 	default:
 		return s.ping(ctx)
 	}
