@@ -175,11 +175,19 @@ func idleConnections(a *attacker) string {
 
 func idlePeers(a *attacker) string {
 	opened := make(map[string]int)
+	var previous []*net.TCPConn
 	a.goOn(15*time.Second, func() {
+		var latest []*net.TCPConn
 		for _, n := range a.nodes {
-			opened[n.Name] += len(a.open(n.PeerAddr, 1100, ""))
+			conns := a.open(n.PeerAddr, 1100, "")
+			opened[n.Name] += len(conns)
+			latest = append(latest, conns...)
 		}
 		a.ask(0, post("/v1/leader/transfer", `{}`))
+		for _, conn := range previous { // or this process would run out of file descriptors, too
+			_ = conn.Close()
+		}
+		previous = latest
 	})
 	for name, n := range opened {
 		a.check(n >= 1100, "%d connections reached the peer port of %s", n, name)
