@@ -259,7 +259,7 @@ compat-record: ## add what is new to the lists of "make compat"; it refuses if s
 	@$(MAKE) -s compat COMPATFLAGS='-run TestNothingHasGone -record $(BASELINE) $(if $(TREE),-tree $(abspath $(TREE)))'
 
 pin: ## write what the released levels do into test/levels, with each release's own code (SEEDS=N: compare in more logs)
-	$(TEST) -v ./test/levels -pin $(if $(SEEDS),-seeds $(SEEDS))
+	$(TEST) -v ./test/levels -pin $(if $(SEEDS),-seeds $(SEEDS) -timeout 2h)
 
 version:
 	@echo $(VERSION)
