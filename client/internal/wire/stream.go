@@ -254,18 +254,18 @@ func (s *stream) do(ctx context.Context, r *Request) (*Response, error) {
 			s.abandon(id)
 			err := ctxError(ctx)
 			if queued == nil && errors.Is(err, context.DeadlineExceeded) && time.Since(began) > streamPatience {
-				s.noteTimeout(began)
+				s.noteTimeout()
 			}
 			return nil, &SendError{Err: err, Queued: queued != nil}
 		}
 	}
 }
 
-// noteTimeout handles a request that has had no response since began. If nothing else has arrived either, not even a
+// noteTimeout handles a request that has had no response. If nothing else has arrived lately either, not even a
 // pong, the connection is at fault, and a new stream may work.
-func (s *stream) noteTimeout(began time.Time) {
+func (s *stream) noteTimeout() {
 	s.mu.Lock()
-	isSilent := s.lastHeard.Before(began) && time.Since(began) > pongTimeout
+	isSilent := time.Since(s.lastHeard) > pongTimeout
 	s.mu.Unlock()
 	if isSilent {
 		s.fail(errSilent)

@@ -178,6 +178,25 @@ func TestAProbeOfAnOpenStreamNeedsAnAnswer(t *testing.T) {
 	<-posts
 }
 
+func TestAStreamThatFallsSilentDuringARequestIsReplacedByAStream(t *testing.T) {
+	t.Parallel()
+	posts := make(chan string) // the node stands still at the first POST
+	transport, node := stalledNode(t, posts)
+	s := transport.stream(t.Context(), node)
+	s.mu.Lock()
+	s.lastHeard = time.Now().Add(100 * time.Millisecond) // the response to an earlier request
+	s.mu.Unlock()
+	ctx, cancel := context.WithTimeout(t.Context(), pongTimeout+500*time.Millisecond)
+	defer cancel()
+	if _, err := s.do(ctx, &Request{Method: http.MethodPost, Path: "/v1/keys/acquire"}); err == nil {
+		t.Fatal("the node has answered")
+	}
+	if s.late.Load() || s.ctx.Err() == nil {
+		t.Errorf("late: %v, ended: %v; want it closed, and no turn to HTTP", s.late.Load(), s.ctx.Err())
+	}
+	<-posts
+}
+
 func TestAProbeLearnsOfALeaderThatWasElectedAfterTheStreamOpened(t *testing.T) {
 	var leader atomic.Pointer[api.Leader]
 	transport, node := serve(t, func(w http.ResponseWriter, r *http.Request) {
