@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"net/http/httptest"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -22,6 +21,25 @@ const queuedPath = "/v1/keys/queued"
 // stalledNode answers all but POSTs over a stream, and everything by HTTP. It passes the path of
 // each POST of the stream to posts. Its stream does not know the voters, as at level 2.
 func stalledNode(t *testing.T, posts chan<- string) (*Transport, string) {
+	return streamNode(t, func(request api.StreamRequest) []api.StreamMessage {
+		status := http.StatusOK
+		switch {
+		case request.Method == http.MethodPost:
+			posts <- request.Path
+			return nil
+		case request.Cancel:
+			return nil
+		case request.Path == votersPath:
+			status = http.StatusNotFound
+		case request.Path == queuedPath:
+			status = http.StatusAccepted
+		}
+		return []api.StreamMessage{{ID: request.ID, Status: status, Body: request.Body}}
+	})
+}
+
+// streamNode returns a transport with an open stream to a node that responds with what respond returns.
+func streamNode(t *testing.T, respond func(api.StreamRequest) []api.StreamMessage) (*Transport, string) {
 	transport, node := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set(api.HeaderNode, "n1")
 		if r.URL.Path != "/v1/stream" {
@@ -33,17 +51,8 @@ func stalledNode(t *testing.T, posts chan<- string) (*Transport, string) {
 			_, message, err = conn.Read(r.Context())
 			requests, _ := api.UnmarshalStreamRequests(message) // none after an error
 			for _, request := range requests {
-				if request.Method == http.MethodPost {
-					posts <- request.Path
-				} else if !request.Cancel {
-					status := http.StatusOK
-					if request.Path == votersPath {
-						status = http.StatusNotFound
-					}
-					if request.Path == queuedPath {
-						status = http.StatusAccepted
-					}
-					answer, _ := api.Marshal([]api.StreamMessage{{ID: request.ID, Status: status, Body: request.Body}})
+				if messages := respond(request); messages != nil {
+					answer, _ := api.Marshal(messages)
 					err = conn.Write(r.Context(), websocket.MessageText, answer)
 				}
 			}
@@ -199,26 +208,13 @@ func TestAStreamThatFallsSilentDuringARequestIsReplacedByAStream(t *testing.T) {
 
 func TestAProbeLearnsOfALeaderThatWasElectedAfterTheStreamOpened(t *testing.T) {
 	var leader atomic.Pointer[api.Leader]
-	transport, node := serve(t, func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set(api.HeaderNode, "n1")
-		conn, err := websocket.Accept(w, r, nil)
-		for err == nil {
-			var message []byte
-			_, message, err = conn.Read(r.Context())
-			requests, _ := api.UnmarshalStreamRequests(message) // none after an error
-			for _, request := range requests {
-				// Even a refusal is a sign of life.
-				messages := []api.StreamMessage{{ID: request.ID, Status: http.StatusForbidden}}
-				if leader.Load() != nil {
-					messages = slices.Insert(messages, 0, api.StreamMessage{Leader: leader.Load()})
-				}
-				answer, _ := api.Marshal(messages)
-				err = conn.Write(r.Context(), websocket.MessageText, answer)
-			}
+	transport, node := streamNode(t, func(request api.StreamRequest) (messages []api.StreamMessage) {
+		if leader.Load() != nil {
+			messages = append(messages, api.StreamMessage{Leader: leader.Load()})
 		}
+		// Even a refusal is a sign of life.
+		return append(messages, api.StreamMessage{ID: request.ID, Status: http.StatusForbidden})
 	})
-	for transport.stream(t.Context(), node) == nil {
-	}
 	leader.Store(&api.Leader{ClientURL: "http://n2", Term: 2})
 	response, err := transport.Probe(t.Context(), node, true)
 	if err != nil || response.Status != http.StatusOK || response.Leader != "http://n2" {
