@@ -19,7 +19,7 @@ import (
 const shownLines = 20
 
 func main() {
-	since := flag.String("since", "", "also run the mutants affected by changes since this `commit` (without arguments: main)")
+	since := flag.String("since", "", "also run the mutants changed since this `commit` (without arguments: main)")
 	jobs := flag.Int("jobs", 1, "how many mutants to run at a time")
 	flag.Parse()
 	if err := run(flag.Args(), *since, max(*jobs, 1)); err != nil {

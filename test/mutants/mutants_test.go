@@ -84,7 +84,7 @@ func TestChangesSelectTheirMutants(t *testing.T) {
 	for _, step := range []struct{ file, text, named, want string }{
 		{"a/other.go", "", "", ""},
 		{"a/x.go", "", "", "a"},
-		{"a/x.go", "edited", "a c", "ac"},
+		{"a/x.go", "edited", "c", "ac"},
 		{tablesDir + "/t.txt", table + "\n" + sampleRow("d"), "", "ad"},
 		{"b/x_test.go", "", "", "abd"},
 		{"c/testdata/x", "", "", "abcd"},

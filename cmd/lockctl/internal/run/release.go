@@ -39,8 +39,8 @@ func (x *execution) failure(code int, what string) *failure {
 	return &failure{text: x.program() + " " + what, counts: counts}
 }
 
-// keptCancellation returns the failure of a cancelled CMD that has exited with 0, or nil if that keeps no lock. --keep-on
-// sees the exit code of the signal. A signal of zero stands for TERM.
+// keptCancellation returns the failure of a cancelled CMD that has exited with 0, or nil if that keeps no lock.
+// --keep-on sees the exit code of the signal. A signal of zero stands for TERM.
 func (x *execution) keptCancellation(signal syscall.Signal) *failure {
 	f := x.failure(exit.Signal+int(cmp.Or(signal, syscall.SIGTERM)), "was cancelled")
 	if x.KeepOnFailure == 0 || !f.counts {
