@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Tests the clients with other versions of their languages, from conda-forge. Each argument is a step:
-# "oldest" takes the versions that the clients claim, "newest" the newest, and "nswag" tests a C# client.
+# Tests the clients with other versions of their languages. Each argument is a step: "oldest" takes the
+# versions that the clients claim, "newest" the newest, and "nswag" tests a C# client.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
@@ -22,8 +22,7 @@ claimed() {
 }
 
 choose_oldest() {
-	go=$(claimed go.mod '^go ')
-	[[ $go == *.*.* ]] || go+=.0
+	go=local # the compiler and vet refuse what is newer than the version in go.mod
 	python=$(claimed clients/python/pyproject.toml 'requires-python = ">=')
 	node=$(claimed clients/typescript/package.json '"node": ">=')
 	typescript=$(claimed docs/clients/typescript.md 'and TypeScript ')
@@ -31,11 +30,12 @@ choose_oldest() {
 }
 
 choose_newest() {
-	go='*' python='*' node='*' typescript=latest java='*'
+	go=go1.27.3 python='*' node='*' typescript=latest java='*'
 }
 
 install_languages() {
-	provide go "go-nocgo=$go"
+	unset GOROOT
+	PATH=$(GOTOOLCHAIN=$go go env GOROOT)/bin:$PATH
 	provide java "openjdk=$java"
 	provide node "nodejs=$node"
 	provide python "python=$python"
@@ -43,7 +43,6 @@ install_languages() {
 	micromamba install -q -y -p "$tools/python" --override-channels -c conda-forge \
 		setuptools pip wheel pytest freezegun nest-asyncio >/dev/null
 	npm install --prefix "$tools/typescript" --silent --ignore-scripts --no-audit "typescript@$typescript"
-	unset GOROOT
 	export JAVA_HOME=$tools/java/lib/jvm TEST_PYTHON=$tools/python/bin/python3
 	tsc=$tools/typescript/node_modules/.bin/tsc
 	echo "== $(go env GOVERSION), $(python3 -V), Node.js $(node -v), tsc $("$tsc" -v), $(javac -version)"
