@@ -78,8 +78,8 @@ func (c *Client) leaveBlock(ctx context.Context, guard *Guard, outcome api.Faile
 		c.blocks.Done()
 		return err
 	}
-	closing, cancel := context.WithTimeout(cleanup, requestTimeout)
-	defer cancel()
+	closing, cancelClosing := context.WithTimeout(cleanup, requestTimeout)
+	defer cancelClosing()
 	hasFailed := outcome.Failure != ""
 	if hasFailed { // closing the session would not keep a lock with KeepOnFailure
 		guard.state.releaseAfterClose(closing, outcome)
