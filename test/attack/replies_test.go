@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"time"
 )
 
 // These attacks fill what the cluster keeps of commands that are over.
@@ -77,9 +76,15 @@ func unreadRefusals(a *attacker) string {
 		return post("/v1/locks/acquire", `{"run_id":"%s","session":%q,"ref":"crowd/%d","reason":%q}`, strings.Repeat("h", 120), session, i, strings.Repeat("r", 500))
 	})
 	try := post("/v1/locks/acquire", `{"run_id":"attacker","refs":[%s]}`, namesOf(64, "exclusive"))
+	const streams = 20
+	others := make([]int, len(a.nodes))
+	for node := range a.nodes {
+		others[node] = a.rise(node, openStreams)
+	}
 	a.strike()
-	for i := range 20 {
+	for i := range streams {
 		unread := stream{ctx: a.ctx, conn: a.dialStream(i % len(a.nodes))}
+		a.check(unread.conn != nil, "stream %d did not open", i)
 		if unread.conn == nil {
 			continue
 		}
@@ -94,9 +99,13 @@ func unreadRefusals(a *attacker) string {
 			unread.flush()
 		})
 	}
-	wait(a.ctx, 10*time.Second)
+	// A node counts a response when it writes it, so the size of the kernel's buffers decides the count.
+	// That the node cuts the streams off shows that the refusals have filled those buffers.
 	for node := range a.nodes {
-		a.awaitRise(node, 100, responses("POST /v1/locks/acquire", http.StatusConflict))
+		a.awaitRise(node, streams/len(a.nodes), responses("POST /v1/locks/acquire", http.StatusConflict))
+		a.await(fmt.Sprintf("the fall of %sat %s", openStreams, a.nodes[node].Name), 0, func() int {
+			return others[node] - a.rise(node, openStreams)
+		})
 	}
 	return ""
 }
