@@ -32,6 +32,8 @@ type attacker struct {
 	turns *turns.Turns
 	// struck is when the preparations were over.
 	struck time.Time
+	// beforeStrike, if set, is called after the preparations.
+	beforeStrike func()
 	// discarded counts the bytes that the attacker has read and thrown away.
 	discarded *atomic.Int64
 	// metricsBefore holds the metrics of each node from before the attack.
@@ -67,7 +69,12 @@ func (a *attacker) size(n int) int {
 
 // strike says that the preparations are over. What follows is measured on its own, so that long
 // preparations do not hide it.
-func (a *attacker) strike() { a.struck = time.Now() }
+func (a *attacker) strike() {
+	if a.beforeStrike != nil {
+		a.beforeStrike()
+	}
+	a.struck = time.Now()
+}
 
 // goOn calls action again and again until d is over.
 func (a *attacker) goOn(d time.Duration, action func()) {

@@ -32,20 +32,30 @@ func TestEverythingAtOnce(t *testing.T) {
 		t.Fatalf("status %d, token %d", status, token)
 	}
 
-	ctx, cancel := context.WithCancel(t.Context())
+	ctx, cancel := context.WithTimeout(t.Context(), attackTime)
 	witness := newAttacker(ctx, c.Nodes, o)
 	r := &result{name: "everything at once"}
 	watches := x.watch(c)
 	var hostile sync.WaitGroup
 	defer func() { cancel(); hostile.Wait() }()
-	for _, attack := range chosen("peer-noise,many-lists,unread-refusals,stored-refusals,million-sessions,many-statuses,unread-http1") {
-		a := newAttacker(ctx, c.Nodes, o)
-		hostile.Go(func() {
-			attack.run(a) // its own verdict and proof assume healthy nodes
-			a.running.Wait()
-			a.http.CloseIdleConnections()
-		})
+	// The attacks share one address, so a flood would hold up the preparations of the others.
+	withPreparations := chosen("many-lists,unread-refusals,stored-refusals,unread-http1")
+	var prepared sync.WaitGroup
+	prepared.Add(len(withPreparations))
+	launch := func(attacks []attack, beforeStrike func()) {
+		for _, attack := range attacks {
+			a := newAttacker(ctx, c.Nodes, o)
+			a.beforeStrike = beforeStrike
+			hostile.Go(func() {
+				attack.run(a) // its own verdict and proof assume healthy nodes
+				a.running.Wait()
+				a.http.CloseIdleConnections()
+			})
+		}
 	}
+	launch(withPreparations, func() { prepared.Done(); prepared.Wait() })
+	prepared.Wait()
+	launch(chosen("peer-noise,million-sessions,many-statuses"), nil)
 	hostile.Go(func() {
 		for wait(ctx, cycleEvery) {
 			releaseFromAWebPage(ctx, c)
