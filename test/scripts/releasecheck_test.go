@@ -58,6 +58,28 @@ func TestTheReleaseCheckResumesAfterAFailureOrAnInterruption(t *testing.T) {
 	c.succeeds("scripts/release-check status")
 }
 
+func TestAnotherCloneResumesFromTheSavedPasses(t *testing.T) {
+	c := newReleaseClone(t)
+	c.write(".git/disk", "exit 1")
+	c.fails("make release-check", "disk FAILED")
+	c.succeeds("scripts/release-check save && scripts/release-check save")
+	c.commit("test/jobs/kinds.go", "fixed")
+
+	const inOther = "cd .git/other && "
+	c.succeeds("git clone -q . .git/other")
+	c.succeeds(inOther + "make release-check && scripts/release-check save")
+	if got, want := c.succeeds(inOther+"cat .git/ran"), "ci\njobs\ndisk\nmutants since\n"; got != want {
+		t.Errorf("the other clone ran %q, want %q", got, want)
+	}
+
+	// The first clone's older results neither hide nor overwrite the newer ones.
+	c.succeeds("git pull -q --ff-only .git/other && scripts/release-check save && scripts/release-check status")
+	c.succeeds("rm -r .git/release-check && scripts/release-check status")
+
+	c.commit(".ci/passed.txt", "disk "+strings.Repeat("1", 40)+"\n")
+	c.fails("scripts/release-check status disk", "DUE: it has not passed")
+}
+
 func TestAfterAFixOnlyTheAffectedSuitesRunAgain(t *testing.T) {
 	c := newReleaseClone(t)
 	c.succeeds("make release-check")
