@@ -41,7 +41,9 @@ WANT_TOOLS = $(NEED_TOOLS) $(if $(NO_SKIPS),,|| echo 'The tests that need these 
 # "make dist" and "make docs" install their own tools if root runs them.
 GET_TOOLS = @scripts/deps $$([ $$(id -u) = 0 ] && echo install || echo check) $@
 BUILD_ETCD = $(GO) build -C bench/peers/etcdserver -o ../../../bin/peers/etcd .
-WITH_RACE = CGO_ENABLED=1 TESTFLAGS='-race -timeout 40m'
+# The race detector of Go 1.26 can crash in virtual time (Go issue 78156).
+RACE_TOOLCHAIN = $(if $(filter go1.26%,$(shell $(GO) env GOVERSION)),GOTOOLCHAIN=go1.27.3)
+WITH_RACE = CGO_ENABLED=1 TESTFLAGS='-race -timeout 40m' $(RACE_TOOLCHAIN)
 # "make test" runs all packages but these, which have targets of their own.
 SUITES = attack badnode clients compat disk e2e fault interop jobs load sdk sim slow virtual $(call by_length,lockctl)
 # The packages that do more with LENGTH=long or as root. CI runs them a second time.
@@ -205,7 +207,7 @@ load: ## run 200 000 acquires and releases against nodes with the race detector 
 
 ##+ Long suites that CI leaves out
 
-race: ## run all tests of the packages, and the short suites, with the race detector (30 minutes)
+race: ## run all tests of the packages, and the short suites, with the race detector (90 CPU minutes)
 	$(WANT_TOOLS)
 	@$(MAKE) test LENGTH=long $(WITH_RACE)
 	@$(MAKE) e2e sim virtual slow fault disk attack load LENGTH=short $(WITH_RACE)
