@@ -39,7 +39,7 @@ func Linearize(ops []Op, budget int) (wrong []Violation, used int) {
 }
 
 // explain looks for an order. It first assumes that unanswered acquires whose hold no answer shows were not applied,
-// which leaves fewer orders to try.
+// and then that just one was. That leaves far fewer orders to try.
 func (s *search) explain(ops []Op) porcupine.CheckResult {
 	seen := make(map[string]bool)
 	for _, op := range ops {
@@ -50,14 +50,26 @@ func (s *search) explain(ops []Op) porcupine.CheckResult {
 			seen[op.Run] = true
 		}
 	}
-	likely := slices.DeleteFunc(slices.Clone(ops), func(op Op) bool {
-		return op.Kind == Acquire && op.Outcome == Unknown && !seen[op.Run]
-	})
-	result := s.check(likely)
-	if result == porcupine.Illegal && len(likely) < len(ops) {
-		return s.check(ops)
+	var likely, unlikely []Op
+	for _, op := range ops {
+		if op.Kind == Acquire && op.Outcome == Unknown && !seen[op.Run] {
+			unlikely = append(unlikely, op)
+		} else {
+			likely = append(likely, op)
+		}
 	}
-	return result
+	if result := s.check(likely); result != porcupine.Illegal || len(unlikely) == 0 {
+		return result
+	}
+	for _, op := range unlikely {
+		if s.used > s.budget/2 {
+			break // only the last search can rule out an order
+		}
+		if s.check(append(likely, op)) == porcupine.Ok {
+			return porcupine.Ok
+		}
+	}
+	return s.check(ops)
 }
 
 // shortest returns the last operations of the shortest prefix of the history that has no order.

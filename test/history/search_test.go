@@ -58,3 +58,28 @@ func TestManyOverlappingReadsAreDecided(t *testing.T) {
 		t.Errorf("a wrong history: %v", wrong)
 	}
 }
+
+func TestOneAppliedAcquireAmongManyUnansweredOnesIsFound(t *testing.T) {
+	s := new(script)
+	for i := range 40 {
+		s.acquire("r:top/a", fmt.Sprint("x", i), 0, shared, unknown)
+	}
+	// Only y explains the refusal, which does not name it.
+	s.acquire("r:top/b", "y", 0, unknown).acquire("r:top/b", "z", 0, by()).read("r:top/a")
+	if wrong, _ := Linearize(s.ops, testBudget); len(wrong) > 0 {
+		t.Error(wrong)
+	}
+}
+
+func TestARefusalNeedsEnoughUnansweredAcquiresToReachTheLimit(t *testing.T) {
+	for count, isWrong := range []bool{true, true, false} {
+		s := new(script)
+		for i := range count {
+			s.acquire(a, fmt.Sprint("x", i), 0, limit(2), unknown)
+		}
+		wrong, _ := Linearize(s.acquire(a, "z", 0, limit(2), by()).ops, testBudget)
+		if broken(wrong, NoOrder) != isWrong || broken(wrong, Undecided) {
+			t.Errorf("with %d unanswered acquires, Linearize finds %v", count, wrong)
+		}
+	}
+}
