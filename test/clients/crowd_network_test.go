@@ -29,6 +29,8 @@ type crowdNetwork struct {
 	// delaysAcquires makes acquires arrive late, even if their client has hung up by then.
 	delaysAcquires atomic.Bool
 	delayed        atomic.Uint64
+	// streamed counts the messages that have reached a node over a stream.
+	streamed atomic.Uint64
 	// onlyNode, if set, is the only node that accepts new connections.
 	onlyNode atomic.Pointer[real.Node]
 }
@@ -81,13 +83,16 @@ func (n *crowdNetwork) serve(ctx context.Context, near net.Conn, node *real.Node
 }
 
 // forwardRequests ignores errors of writing, because the other direction notices them.
-func (n *crowdNetwork) forwardRequests(ctx context.Context, node io.Writer, from *bufio.Reader) {
+func (n *crowdNetwork) forwardRequests(ctx context.Context, node silenceableConn, from *bufio.Reader) {
 	var late sync.WaitGroup
 	defer late.Wait()
 	for {
 		raw, err := readClientMessage(from)
 		if err != nil {
 			return
+		}
+		if beginsFrame(raw[0]) && !node.isSilent() {
+			n.streamed.Add(1)
 		}
 		if !n.delaysAcquires.Load() || !bytes.Contains(raw, []byte("/acquire")) {
 			_, _ = node.Write(raw)
@@ -102,14 +107,17 @@ func (n *crowdNetwork) forwardRequests(ctx context.Context, node io.Writer, from
 	}
 }
 
-// readClientMessage returns the next HTTP request or WebSocket message. A method begins with a capital letter,
-// and a frame never does, because that would set a reserved bit.
+// beginsFrame tells WebSocket from HTTP. A method begins with a capital letter, and a frame never does, because
+// that would set a reserved bit.
+func beginsFrame(first byte) bool { return first < 'A' || first > 'Z' }
+
+// readClientMessage returns the next HTTP request or WebSocket message.
 func readClientMessage(from *bufio.Reader) ([]byte, error) {
 	first, err := from.Peek(1)
 	if err != nil {
 		return nil, err
 	}
-	if first[0] < 'A' || first[0] > 'Z' {
+	if beginsFrame(first[0]) {
 		return readClientFrames(from)
 	}
 	request, err := http.ReadRequest(from)

@@ -160,7 +160,11 @@ func (c *crowdRun) delayAcquires() {
 	c.Await(patience, "30 acquires were delayed", func() bool { return c.network.delayed.Load() >= before+30 })
 }
 
+// silenceBusyConnections first lets the client replace a stream that the previous round has cut. A silence between
+// two streams may cost 35 s (clients/DESIGN.md). A client that takes too long gets the silence anyway.
 func (c *crowdRun) silenceBusyConnections() {
+	before := c.network.streamed.Load()
+	real.Poll(leaveSilent, func() bool { return c.network.streamed.Load() > before })
 	c.network.silence()
 	c.idle(leaveSilent)
 }
