@@ -1,5 +1,6 @@
-// Package interop checks that today's build works together with the last two releases. It has no cases of
-// its own. It runs the scenarios of test/clients and the scripts of test/lockctl in three pairings:
+// Package interop checks that today's build works together with recent releases: the last two, and earlier
+// ones until one has a lower level. It has no cases of its own. It runs the scenarios of test/clients and the
+// scripts of test/lockctl in three pairings:
 //
 //	VERSION/node    today's tests, clients and lockctl, with the release's lockd
 //	VERSION/level   the same with today's lockd, in a cluster that the release has created; this pairing

@@ -52,15 +52,25 @@ func newPairing(t *testing.T, release real.Release, kind string) pairing {
 	return p
 }
 
+// recentReleases reaches back to a lower level, because only there do the clients use their fallbacks.
+func recentReleases() []real.Release {
+	first := len(real.Releases) - 2
+	for real.Releases[first].Level == gate.MaxLevel {
+		first--
+	}
+	return real.Releases[first:]
+}
+
 func TestPairings(t *testing.T) {
-	listed := readDifferences(t)
-	for i, release := range real.Releases[len(real.Releases)-2:] {
+	listed, releases := readDifferences(t), recentReleases()
+	for i, release := range releases {
 		for _, kind := range kinds {
 			if kind == "level" && release.Level == gate.MaxLevel {
 				continue // "make clients" and "make e2e" test that level
 			}
-			// The short form takes the nodes of the older release, and the tests of the newer one.
-			if isOlder := i == 0; !real.Long() && isOlder == (kind == "tests") {
+			// The short form takes the nodes of the oldest release, and the tests of the newest one.
+			isShort := i == 0 && kind != "tests" || i == len(releases)-1 && kind == "tests"
+			if !real.Long() && !isShort {
 				continue
 			}
 			name := release.Version + "/" + kind
