@@ -20,7 +20,7 @@ BASELINE    ?= main
 VERSION     = $(shell sed -n 's/^const Version = "\(.*\)"/\1/p' internal/buildinfo/buildinfo.go)
 PLATFORMS   ?= linux/amd64 linux/arm64 darwin/arm64
 STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
-MODULES     = $(dir $(wildcard go.mod */go.mod */*/go.mod */*/*/go.mod))
+MODULES     = $(filter-out build/%,$(dir $(wildcard go.mod */go.mod */*/go.mod */*/*/go.mod)))
 # More flags for the benchmarks: run "go run . -help" in bench/ and in bench/peers/.
 BENCHFLAGS  ?=
 PEERSFLAGS  ?=
