@@ -85,6 +85,16 @@ func TestASmallJVMWaitsOverManyConnectionsWithoutAStream(t *testing.T) {
 	if !real.Long() {
 		t.Skip("takes long: run 'make clients LENGTH=long'")
 	}
+	for kind, onUpgrade := range map[string]http.HandlerFunc{
+		"refused": http.NotFound,
+		"closed":  func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
+		"silent":  func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() },
+	} {
+		t.Run(kind, func(t *testing.T) { waitsOverManyConnections(t, onUpgrade) })
+	}
+}
+
+func waitsOverManyConnections(t *testing.T, onUpgrade http.HandlerFunc) {
 	const waiters, wantPolls = 100, 24
 	x := javaTrial(t, false)
 	leader, err := url.Parse(x.Leader().URL)
@@ -96,7 +106,11 @@ func TestASmallJVMWaitsOverManyConnectionsWithoutAStream(t *testing.T) {
 			polls.Add(1)
 			defer polls.Add(-1)
 		}
-		withoutStream(node, w, r)
+		if r.URL.Path == "/v1/stream" {
+			onUpgrade(w, r)
+		} else {
+			node.ServeHTTP(w, r)
+		}
 	}))
 	x.Cleanup(proxy.Close)
 	ca := filepath.Join(x.TempDir(), "ca.pem")

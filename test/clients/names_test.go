@@ -30,6 +30,7 @@ func TestNamesNeverCostALock(t *testing.T) {
 		{"nodes restart at new addresses", true, followsRestartedNodes},
 		{"nodes move while the client is idle", true, findsMovedNodesAtOnce},
 		{"name of a proxy", true, remembersProxy},
+		{"slow name server and a silent proxy", true, bypassesSilentProxy},
 		{"wrong name at the last known address", false, checksNameAtLastAddress},
 		{"prompt exit", true, exitsWithoutNameServers},
 	} {
@@ -181,6 +182,20 @@ func remembersProxy(x *namedCluster) {
 	x.breakDNS(dnsSilent)
 	x.killAndDisconnect(x.Leader())
 	w.finish()
+}
+
+func bypassesSilentProxy(x *namedCluster) {
+	proxy, err := net.Listen("tcp", "127.0.0.1:0")
+	x.must(err)
+	x.Cleanup(func() { _ = proxy.Close() })
+	x.zone.delay = 700 * time.Millisecond
+	x.env = append(x.env, "HTTPS_PROXY=http://"+proxy.Addr().String(), "LOCKD_ADDR="+namedURL(x.Leader()))
+	for _, p := range x.consoles() {
+		if p.name != "Go" { // it always uses the proxy
+			p.do(step{Do: "lock", Names: []any{p.name}, Options: options{"wait": 0}})
+			p.expect("held .*")
+		}
+	}
 }
 
 // The certificate is valid for the address, but not for the name.

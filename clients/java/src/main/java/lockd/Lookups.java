@@ -43,13 +43,17 @@ final class Lookups {
         return lookup.addresses;
     }
 
-    /** Gives a lookup a moment, and reports whether {@code host} has a known address. */
+    /** Reports whether {@code host} has a known address. It awaits the first lookup, and gives others a moment. */
     boolean isKnown(String host) throws InterruptedException {
         if (!isName(host)) {
             return true;
         }
         Lookup lookup = refresh(host);
-        lookup.awaitBriefly();
+        if (lookup.isFirst) {
+            lookup.done.await();
+        } else {
+            lookup.awaitBriefly();
+        }
         return !lookup.addresses.isEmpty();
     }
 
@@ -89,7 +93,7 @@ final class Lookups {
             if (last != null && last.isCurrent()) {
                 return last;
             }
-            var lookup = new Lookup(last == null ? List.of() : last.addresses);
+            var lookup = new Lookup(last);
             threads.execute(() -> lookup.run(host));
             return lookup;
         });
@@ -99,13 +103,15 @@ final class Lookups {
     private static final class Lookup {
         private final CountDownLatch begun = new CountDownLatch(1);
         private final CountDownLatch done = new CountDownLatch(1);
+        private final boolean isFirst;
         private volatile long begunAt;
         private volatile long doneAt;
         private volatile List<String> addresses;
         private volatile boolean hasSucceeded;
 
-        Lookup(List<String> known) {
-            addresses = known;
+        Lookup(Lookup previous) {
+            isFirst = previous == null;
+            addresses = isFirst ? List.of() : previous.addresses;
         }
 
         void run(String host) {

@@ -3,7 +3,6 @@ package lockd;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.http.HttpResponse;
-import java.net.http.WebSocketHandshakeException;
 import java.nio.channels.UnresolvedAddressException;
 import java.util.List;
 import java.util.Map;
@@ -21,11 +20,13 @@ final class Transport {
     /** How many commands and queries get a connection each, until a stream is open. */
     private static final int MAX_CONNECTIONS = 32;
     /**
-     * The same with TLS and few processors, until a stream is refused. On a fraction of a core, more handshakes at once
-     * would all time out, and so would their repeats.
+     * The same with TLS and few processors, at first. On a fraction of a core, more handshakes at once would all time
+     * out, and so would their repeats.
      */
     private static final int FEW_CONNECTIONS = 4;
     private static final int FEW_PROCESSORS = 2;
+    /** How long a request beyond those few waits for a stream to open, once HTTP is known to work. */
+    private static final long STREAM_PATIENCE_MS = 1000;
     /** So many requests without a pause open a stream, even if they come from one caller. */
     private static final int LONG_SERIES = 32;
     private static final long HTTP_PAUSE_MS = 500;
@@ -47,6 +48,7 @@ final class Transport {
     private final Map<List<Object>, CompletableFuture<Stream>> streams = new ConcurrentHashMap<>();
     private final AtomicLong seriesLength = new AtomicLong();
     private volatile long lastHttpAt;
+    private volatile long firstResponseAt = Long.MAX_VALUE;
 
     Transport(Connections connections, Nodes nodes, Threads threads, Ticker ticker) {
         this.connections = connections;
@@ -77,7 +79,12 @@ final class Transport {
             return sendAlone(node, call, pollMs, isCounted ? 1 : 0);
         }
         var answer = new CompletableFuture<Json>();
-        sharedStream(node).whenComplete((stream, error) -> {
+        CompletableFuture<Stream> opening = sharedStream(node);
+        if (!opening.isDone() && connectionLimit.get() < MAX_CONNECTIONS) {
+            opening = opening.copy();
+            giveUpIfLate(opening, answer);
+        }
+        opening.whenComplete((stream, error) -> {
             if (stream != null) {
                 stream.send(call, pollMs == null ? 0 : pollMs, answer);
             } else if (!answer.isDone()) {
@@ -85,6 +92,16 @@ final class Transport {
             }
         });
         return answer;
+    }
+
+    private void giveUpIfLate(CompletableFuture<Stream> opening, CompletableFuture<Json> answer) {
+        ticker.after(STREAM_PATIENCE_MS, () -> {
+            if (firstResponseAt <= Clock.now() - STREAM_PATIENCE_MS / 2) {
+                opening.complete(null);
+            } else if (!opening.isDone() && !answer.isDone()) {
+                giveUpIfLate(opening, answer);
+            }
+        });
     }
 
     /** An open stream costs far less than HTTP. An occasional request stays with HTTP, which names the leader. */
@@ -127,27 +144,25 @@ final class Transport {
     /** Opens a stream that reports the sessions which have lost something. */
     Stream openStream(Node node, Consumer<String> onLoss) throws IOException, InterruptedException {
         var stream = new Stream(threads, ticker, onLoss);
-        try {
-            stream.start(connections.openWebSocket(node, stream));
-        } catch (IOException e) {
-            if (isStreamRefused(e)) {
-                allowAllConnections();
-            }
-            throw e;
-        }
+        stream.start(connections.openWebSocket(node, stream));
         return stream;
     }
 
-    private static boolean isStreamRefused(Throwable error) {
-        return error != null && (error instanceof WebSocketHandshakeException || isStreamRefused(error.getCause()));
-    }
-
-    /** Without a stream, a waiting request needs a connection of its own to get its grant at once. */
-    private void allowAllConnections() {
-        int former = connectionLimit.getAndSet(MAX_CONNECTIONS);
-        free.release(MAX_CONNECTIONS - former);
-        withoutStream.setMaximumPoolSize(MAX_CONNECTIONS);
-        withoutStream.setCorePoolSize(MAX_CONNECTIONS);
+    /**
+     * Allows one more connection, and reports whether it could. Without a stream, a waiting request needs one of its
+     * own to get its grant at once.
+     */
+    private boolean addConnection() {
+        int former = connectionLimit.getAndUpdate(limit -> Math.min(limit + 1, MAX_CONNECTIONS));
+        if (former == MAX_CONNECTIONS) {
+            return false;
+        }
+        free.release();
+        if (former + 1 == MAX_CONNECTIONS) {
+            withoutStream.setMaximumPoolSize(MAX_CONNECTIONS);
+            withoutStream.setCorePoolSize(MAX_CONNECTIONS);
+        }
+        return true;
     }
 
     String proxyFailure(Node node) {
@@ -210,7 +225,8 @@ final class Transport {
                 answer.completeExceptionally(error);
             } else {
                 boolean isQueued = pollMs != null && body.text("result").equals("queued");
-                ticker.after(isQueued ? Math.min(pollMs, ASK_EVERY_MS) : 0, () -> answer.complete(body));
+                boolean hasRoom = addConnection();
+                ticker.after(isQueued && !hasRoom ? Math.min(pollMs, ASK_EVERY_MS) : 0, () -> answer.complete(body));
             }
         });
         Threads.complete(asking, withoutStream, () -> overHttp(node, call, pollMs == null ? null : 0L));
@@ -221,6 +237,7 @@ final class Transport {
             HttpResponse<String> answer =
                     connections.send(node, call, pollMs == null ? call.body : call.body.with("poll", pollMs + "ms"));
             AnswerReader.check(answer);
+            firstResponseAt = Math.min(firstResponseAt, Clock.now());
             nodes.noteLeader(answer.headers().firstValue("Lockd-Leader").orElse(""));
             Json body = Json.parse(answer.body());
             if (answer.statusCode() >= 300) {
