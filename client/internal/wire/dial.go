@@ -44,25 +44,33 @@ func withHooks(dial dialFunc) dialFunc {
 func newDialer() *net.Dialer {
 	return &net.Dialer{
 		Timeout: connectTimeout, KeepAlive: 15 * time.Second,
-		Resolver: &net.Resolver{Dial: dialNameServer},
+		Resolver: newNetResolver(nameServerTimeout),
 	}
 }
 
-// dialNameServer connects to a name server. Go's resolver gives each server 5 s, which is
+// newNetResolver returns a resolver that gives each name server timeout at most. Go's default is 5 s, which is
 // as long as users wait for a whole command.
-func dialNameServer(ctx context.Context, network, address string) (net.Conn, error) {
-	conn, err := new(net.Dialer).DialContext(ctx, network, address)
-	if udp, ok := conn.(*net.UDPConn); ok {
-		return &nameServerConn{udp}, nil
-	}
-	return conn, err
+func newNetResolver(timeout time.Duration) *net.Resolver {
+	return &net.Resolver{Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, address)
+		udp, ok := conn.(*net.UDPConn)
+		if !ok {
+			return conn, err
+		}
+		// A cancelled lookup would otherwise leave its goroutines behind until the timeout.
+		context.AfterFunc(ctx, func() { _ = udp.SetDeadline(time.Now()) }) // it is usually closed
+		return &nameServerConn{udp, timeout}, nil
+	}}
 }
 
-// nameServerConn is a connection on which no exchange takes longer than nameServerTimeout.
-type nameServerConn struct{ *net.UDPConn }
+// nameServerConn is a connection on which no exchange takes longer than timeout.
+type nameServerConn struct {
+	*net.UDPConn
+	timeout time.Duration
+}
 
 func (c *nameServerConn) SetDeadline(t time.Time) error {
-	if latest := time.Now().Add(nameServerTimeout); t.After(latest) {
+	if latest := time.Now().Add(c.timeout); t.After(latest) {
 		t = latest
 	}
 	return c.UDPConn.SetDeadline(t)

@@ -32,7 +32,10 @@ func New(config Config) *Transport {
 	}
 	t.token.Store(new(cachedToken))
 	t.ctx, t.cancel = context.WithCancelCause(context.Background())
-	t.hosts.resolver = &resolver{ctx: t.ctx, lookUp: t.hosts.lookUp, latest: make(map[string]*lookup)}
+	t.hosts.resolver = &resolver{
+		ctx: t.ctx, latest: make(map[string]*lookup),
+		lookUp: t.hosts.dialer.Resolver.LookupNetIP, lookUpPatiently: newNetResolver(lookupTimeout).LookupNetIP,
+	}
 	return t
 }
 

@@ -3,7 +3,6 @@ package wire
 import (
 	"cmp"
 	"context"
-	"errors"
 	"net"
 	"net/netip"
 	"strconv"
@@ -54,15 +53,6 @@ func (h *hosts) dial(ctx context.Context, network, address string, lane int) (ne
 	return dialFirst(ctx, len(ordered), func(i int) (net.Conn, error) {
 		return h.dialer.DialContext(ctx, network, net.JoinHostPort(ordered[i].String(), port))
 	})
-}
-
-// lookUp asks once more, with the system's timeouts, if no name server has responded within nameServerTimeout.
-func (h *hosts) lookUp(ctx context.Context, network, host string) ([]netip.Addr, error) {
-	found, err := h.dialer.Resolver.LookupNetIP(ctx, network, host)
-	if failure, ok := errors.AsType[*net.DNSError](err); ok && failure.IsTimeout {
-		return new(net.Resolver).LookupNetIP(ctx, network, host)
-	}
-	return found, err
 }
 
 // inLaneOrder alternates between IPv4 and IPv6, and begins at the lane's address of each. One address of each

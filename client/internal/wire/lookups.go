@@ -3,7 +3,9 @@ package wire
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -11,26 +13,31 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"lockd/internal/chans"
 )
 
 // A resolver finds the addresses of hosts, by the rule for lookups in clients/DESIGN.md.
 type resolver struct {
 	// ctx cancels the lookups. They outlive the dials that have started them.
-	ctx     context.Context
-	lookUp  func(ctx context.Context, network, host string) ([]netip.Addr, error)
-	running sync.WaitGroup
+	ctx context.Context
+	// lookUp gives each name server nameServerTimeout, and lookUpPatiently the system's timeout.
+	lookUp, lookUpPatiently func(ctx context.Context, network, host string) ([]netip.Addr, error)
+	running                 sync.WaitGroup
 
 	mu     sync.Mutex
 	latest map[string]*lookup
 }
 
-// A lookup is one call of resolver.lookUp. found and err are set before done is closed.
+// A lookup is one search for the addresses of a host. found and err are set before done is closed.
 type lookup struct {
 	began time.Time
 	done  chan struct{}
 	// known contains the addresses from earlier lookups. After a failure, found is the same.
 	known, found []netip.Addr
 	err          error
+	// stalled is done if the first try has timed out, with that error as its cause. The lookup continues.
+	stalled context.Context
 }
 
 // addresses returns the addresses of host, or the last known ones if its lookup fails or is late. The caller must
@@ -41,8 +48,11 @@ func (r *resolver) addresses(ctx context.Context, host string) ([]netip.Addr, er
 		return nil, ErrClosed
 	}
 	var late <-chan time.Time
+	var stalled <-chan struct{}
 	if len(l.known) > 0 {
 		late = time.After(lookupPatience - time.Since(l.began))
+	} else if l.stalled.Err() == nil { // one dial fails early, so that the call's error can name the name server
+		stalled = l.stalled.Done()
 	}
 	select {
 	case <-l.done:
@@ -52,6 +62,8 @@ func (r *resolver) addresses(ctx context.Context, host string) ([]netip.Addr, er
 		return l.found, nil
 	case <-late:
 		return l.known, nil
+	case <-stalled:
+		return nil, context.Cause(l.stalled)
 	case <-ctx.Done():
 		return nil, fmt.Errorf("lookup %s: %w", host, ctx.Err())
 	}
@@ -72,13 +84,18 @@ func (r *resolver) refresh(host string, maxAge time.Duration) *lookup {
 		}
 		known = last.found
 	}
-	l := &lookup{began: time.Now(), done: make(chan struct{}), known: known, found: known}
+	stalled, stall := context.WithCancelCause(context.Background())
+	l := &lookup{began: time.Now(), done: make(chan struct{}), known: known, found: known, stalled: stalled}
 	r.latest[host] = l
 	r.running.Go(func() {
 		defer close(l.done)
 		ctx, cancel := context.WithTimeout(r.ctx, lookupTimeout)
 		defer cancel()
 		found, err := r.lookUp(ctx, "ip", host)
+		if failure, ok := errors.AsType[*net.DNSError](err); ok && failure.IsTimeout {
+			stall(err)
+			found, err = r.lookUpBothWays(ctx, host)
+		}
 		if err != nil {
 			l.err = err
 			return
@@ -86,6 +103,29 @@ func (r *resolver) refresh(host string, maxAge time.Duration) *lookup {
 		l.found = keepOrder(known, found)
 	})
 	return l
+}
+
+// lookUpBothWays asks patiently, for name servers that are slow. Meanwhile it keeps asking, for those that were away.
+func (r *resolver) lookUpBothWays(ctx context.Context, host string) ([]netip.Addr, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	var foundMeanwhile []netip.Addr
+	var asking sync.WaitGroup
+	asking.Go(func() {
+		defer cancel()
+		for {
+			foundMeanwhile, _ = r.lookUp(ctx, "ip", host) // the patient lookup reports a failure
+			if len(foundMeanwhile) > 0 || !chans.Sleep(ctx, lookupPatience) {
+				return
+			}
+		}
+	})
+	found, err := r.lookUpPatiently(ctx, "ip", host)
+	cancel()
+	asking.Wait()
+	if len(foundMeanwhile) > 0 {
+		return foundMeanwhile, nil
+	}
+	return found, err
 }
 
 func (l *lookup) isRunning() bool {

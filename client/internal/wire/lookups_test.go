@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"lockd/internal/chans"
 )
 
 func TestLookupsAreSharedAndFallBackOnTheLastResult(t *testing.T) {
@@ -50,4 +53,33 @@ func TestLookupsAreSharedAndFallBackOnTheLastResult(t *testing.T) {
 			synctest.Wait()
 		}
 	})
+}
+
+func TestAStalledLookupIsReportedAndContinues(t *testing.T) {
+	const s = time.Second
+	for name, x := range map[string]struct{ outage, delay, want time.Duration }{
+		"the name server was away": {outage: 2 * s, want: 2*s + lookupPatience},
+		"the name server is slow":  {delay: 2 * s, want: 3 * s},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began, silence := time.Now(), &net.DNSError{IsTimeout: true}
+			within := func(timeout time.Duration) func(context.Context, string, string) ([]netip.Addr, error) {
+				return func(ctx context.Context, _, _ string) ([]netip.Addr, error) {
+					isServed := time.Since(began) >= x.outage && x.delay < timeout
+					if isServed && chans.Sleep(ctx, x.delay) {
+						return []netip.Addr{netip.IPv6Loopback()}, nil
+					}
+					chans.Sleep(ctx, timeout)
+					return nil, silence
+				}
+			}
+			r := &resolver{ctx: t.Context(), latest: map[string]*lookup{}, lookUp: within(s), lookUpPatiently: within(5 * s)}
+			if _, err := r.addresses(t.Context(), "locks"); !errors.Is(err, silence) || time.Since(began) != s {
+				t.Errorf("%s: the first dial got %v after %v", name, err, time.Since(began))
+			}
+			if _, err := r.addresses(t.Context(), "locks"); err != nil || time.Since(began) != x.want {
+				t.Errorf("%s: the second dial got %v after %v", name, err, time.Since(began))
+			}
+		})
+	}
 }
