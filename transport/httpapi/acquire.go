@@ -72,7 +72,7 @@ func (r *request) acquire(kind gate.Kind, op *gate.Acquire, f acquireFields) ope
 	}
 	if op.TTL > 0 {
 		op.Nonce = newNonce()
-		r.who.UseSession(op.TTL + min(op.Wait, poll)) // it may be the next poll of a waiter, so it is never refused
+		r.who.UseSessionBriefly(op.TTL, min(op.Wait, poll)) // never refused: it may be the next poll of a waiter
 	}
 	done := r.command(kind, op, f.session, f.once)
 	done.Poll = poll

@@ -65,6 +65,30 @@ func TestNewcomersAreRefusedWhileHoldersStillFit(t *testing.T) {
 	})
 }
 
+func TestConnectionsThatNoSessionNeedsKeepNobodyOut(t *testing.T) {
+	t.Run("the pool of a proxy", func(t *testing.T) {
+		withConfig(t, limitConnections(16), func(_ *testing.T, h *harness) {
+			s := h.serve()
+			keepalive := s.connect("10.0.0.1").openSession()
+			for range 10 {
+				s.connect("10.0.0.1").post(keepalive, "", http.StatusOK)
+			}
+			s.connect("10.0.0.1").openSession()
+		})
+	})
+	t.Run("leaked after an acquire", func(t *testing.T) {
+		withConfig(t, limitConnections(16), func(_ *testing.T, h *harness) {
+			s := h.serve()
+			for i := range 10 {
+				body := fmt.Sprintf(`{"ref":"r%d","run_id":"r","ttl":"1m"}`, i)
+				s.connect("10.0.0.1").post("/v1/locks/acquire", body, http.StatusOK)
+				time.Sleep(2 * time.Second)
+			}
+			s.connect("10.0.0.1").openSession()
+		})
+	})
+}
+
 func TestAFloodOfConnectionsSparesHoldersAndIsReportedWhileItLasts(t *testing.T) {
 	withConfig(t, limitConnections(8), func(t *testing.T, h *harness) {
 		s := h.serve()

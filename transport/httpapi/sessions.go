@@ -19,7 +19,7 @@ func openSession(r *request) operation.Operation {
 	op.Nonce = newNonce()
 	done := r.command(0, op, "", new(api.Once))
 	if r.problem == nil {
-		r.problem = r.who.AdmitSession(op.TTL)
+		r.problem = r.who.AdmitSession(op.TTL, r.executor.Sessions)
 	}
 	if b.Reserve && r.problem == nil {
 		return r.executor.Reserve(done)

@@ -81,10 +81,19 @@ func (h *holders) sweep(now int64) {
 // UseSession records that a session with that TTL depends on the client's connection.
 func (c *Client) UseSession(ttl time.Duration) { c.useSession(ttl, false) }
 
+// UseSessionBriefly is UseSession for an acquire that may open a session, and that waits for that long. Many such
+// sessions close before their first keepalive.
+func (c *Client) UseSessionBriefly(ttl, wait time.Duration) { c.UseSession(min(ttl, idleGrace) + wait) }
+
 // AdmitSession is UseSession for a session that the client wants to open. It returns a problem with
 // api.CodeOverloaded if the node has no room for another holder.
-func (c *Client) AdmitSession(ttl time.Duration) *api.Problem {
-	if c.useSession(ttl/2, true) { // by then a keepalive has come, perhaps over another connection
+//
+// sessions counts those of the cluster. If they are too few to need a share, its connections are left over from
+// closed sessions, or belong to the pool of a proxy.
+func (c *Client) AdmitSession(ttl time.Duration, sessions func() int) *api.Problem {
+	isNewcomer := c.conn != nil && !c.conn.isHolder.Load()
+	mayRefuse := isNewcomer && sessions()*sessionConnections >= c.conn.all.holders.share(c.Account())
+	if c.useSession(ttl/2, mayRefuse) { // by then a keepalive has come, perhaps over another connection
 		return nil
 	}
 	l := c.conn.all
@@ -95,7 +104,7 @@ func (c *Client) AdmitSession(ttl time.Duration) *api.Problem {
 		l.holders.eighths(clientAdmittedEighths), l.holders.eighths(admittedEighths)))
 }
 
-func (c *Client) useSession(ttl time.Duration, isNew bool) (isAdmitted bool) {
+func (c *Client) useSession(ttl time.Duration, mayRefuse bool) (isAdmitted bool) {
 	conn := c.conn
 	if conn == nil || conn.isLocal {
 		return true
@@ -109,7 +118,7 @@ func (c *Client) useSession(ttl time.Duration, isNew bool) (isAdmitted bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.holders.sweep(now)
-	conn.wasRefused = isNew && !l.holders.admits(c.Account())
+	conn.wasRefused = mayRefuse && !l.holders.admits(c.Account())
 	if conn.wasRefused {
 		l.shortages.record(now)
 		return false

@@ -43,6 +43,8 @@ const (
 	// maxHolderTime bounds how long a connection counts as a holder's after a keepalive. A session with a longer
 	// TTL has time to connect again.
 	maxHolderTime = time.Minute
+	// sessionConnections is on how many connections one session is taken to depend at most.
+	sessionConnections = 3
 
 	// ConnectionBytes is the most that the requests of a connection count in its buffers, and maxSendCharge the
 	// most that a batch of responses counts. freeBufferBytes of each belong to every connection.

@@ -91,6 +91,12 @@ func (e *Executor) Do(ctx context.Context, op *Operation) (*cluster.Reply, *api.
 	return reply, nil
 }
 
+// Sessions returns how many sessions the node's own version of the table has.
+func (e *Executor) Sessions() int {
+	view, _, _, _ := e.node.Stale()
+	return view.Size().Sessions
+}
+
 // Reserve returns the reservation that takes the place of op, which opens a session. It returns op itself if the
 // lock table might refuse the session, or this node does not know how recent its table is.
 func (e *Executor) Reserve(op Operation) Operation {
