@@ -210,3 +210,29 @@ func TestBeyondTheLimitNewcomersWaitAndHoldersKeepTheirLocks(t *testing.T) {
 		t.Errorf("no newcomer was told of the limit: %.500v", err)
 	}
 }
+
+func TestALeaderThatWaitsForItsFleetDoesNotLookHealthy(t *testing.T) {
+	if !real.Long() {
+		t.Skip("takes long: run 'make jobs'")
+	}
+	f := newFleet(t, "true")
+	f.hold(100, 0)
+	leader, followers := f.cluster.Leader(), f.cluster.Followers()
+	for range 520 {
+		conn, err := net.Dial("tcp", strings.TrimPrefix(leader.URL, "https://"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = conn.Close() })
+	}
+	real.Await(t, patience, "all are connected", func() bool { return sum(t, "lockd_http_connections", leader) >= 520 })
+	leader.Signal(syscall.SIGTERM)
+	real.Await(t, patience, "it has handed over", func() bool { return !leader.Answers("/leader") })
+	out, err := exec.Command(binaries.Lockctl(), "check", "--addr", followers[0].URL, "--credentials", f.users[2]).Output()
+	if err == nil || !strings.Contains(string(out), "it is stopping") {
+		t.Errorf("check says %s", out)
+	}
+	if !leader.Answers("/livez") || leader.Answers("/readyz") {
+		t.Error("want a node that is alive, but not ready")
+	}
+}

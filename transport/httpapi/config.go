@@ -89,6 +89,8 @@ type Config struct {
 	// IsContested reports whether the cluster is not yet thawed, and another one has called it. The server then
 	// sends clients to other nodes, except on the Unix socket. It must not block, and may be nil.
 	IsContested func() bool
+	// IsStopping reports whether the node only serves until its clients have moved. It must not block, and may be nil.
+	IsStopping func() bool
 	// BeforeThaw updates the node's obstacles before a thaw reads them. It may take seconds, and may be nil.
 	BeforeThaw func(context.Context)
 	// Activity returns the answer to GET /v1/activity.

@@ -67,6 +67,9 @@ func Waiting(name string, reason func() string, next http.Handler) http.Handler 
 // serveReady answers 200 if a linearizable read succeeds, and the node can acknowledge the next log
 // entry.
 func (h *statusHandler) serveReady(x *exchange, _ *request) *api.Problem {
+	if h.IsStopping != nil && h.IsStopping() {
+		return api.NewProblem(api.CodeShuttingDown, "this node is stopping; use another one")
+	}
 	ctx, cancel := context.WithTimeout(x.r.Context(), readyTimeout)
 	defer cancel()
 	op := operation.Operation{Client: &x.who, Query: &readmodel.Query{Op: readmodel.OpReady}}

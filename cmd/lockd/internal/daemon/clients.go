@@ -20,13 +20,6 @@ import (
 	"lockd/transport/peer"
 )
 
-const (
-	// fleetMemory is that of about 500 connections.
-	fleetMemory = 8 << 20
-	// moveFleetTime covers two keepalives at the default TTL. The response to the first names the new leader.
-	moveFleetTime = 12 * time.Second
-)
-
 // startAPI opens the Unix socket, and prepares the HTTP server for it and for the client port. The node
 // must have started.
 func (d *daemon) startAPI() (err error) {
@@ -64,6 +57,7 @@ func (d *daemon) newAPI(socketPath string) (*httpapi.Server, error) {
 	server.Version, server.Restart = process.Version, process.Restart
 	server.ClientURL, server.Hosts, server.Proxies, server.Socket = port.URL, port.Hosts, port.Proxies, socketPath
 	server.IsContested, server.BeforeThaw = d.isContested, d.askFormerPeers
+	server.IsStopping = d.isMovingFleet.Load
 	server.RequireToken = d.requiresAuthentication()
 	server.OwnAuthority = port.SpeaksTLS() && process.Certificate == nil
 	server.Clock, server.MachineClock = d.node.Now, time.Now
@@ -79,22 +73,6 @@ func (d *daemon) newAPI(socketPath string) (*httpapi.Server, error) {
 		},
 	)
 	return httpapi.New(server)
-}
-
-// moveFleet hands leadership over early if the leader has a fleet of clients, and serves them until they have
-// followed. Otherwise they would all need new connections at once, with none to fall back on while the other nodes
-// are busy with their handshakes.
-func (d *daemon) moveFleet() {
-	if !d.node.IsLeader() || d.api.ConnectionMemory() < fleetMemory {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout/2)
-	defer cancel()
-	moved := time.After(moveFleetTime)
-	if d.node.TransferLeadership(ctx, "") == nil { // otherwise Shutdown tries again
-		d.logger.Info("waiting for clients to move to the new leader", "for", moveFleetTime)
-		<-moved
-	}
 }
 
 // memoryLeft is the cluster.Config.Memory of the node.

@@ -82,6 +82,7 @@ type daemon struct {
 	halted chan error
 	// isReexecuting is set when the node has called Process.Reexec.
 	isReexecuting atomic.Bool
+	isMovingFleet atomic.Bool
 	trials        trials
 	outcomes      outcomes
 	// begun is set once hasBegun has found a log.
@@ -229,8 +230,7 @@ func (d *daemon) serve(ctx context.Context) (err error) {
 	case <-ctx.Done():
 		d.logger.Info("stopping", "timeout", shutdownTimeout)
 		stopMaintenance()
-		d.moveFleet()
-		err = d.stop()
+		err = d.stop(d.moveFleet())
 		<-served
 		if err == nil {
 			d.logger.Info("stopped")
@@ -238,7 +238,7 @@ func (d *daemon) serve(ctx context.Context) (err error) {
 		return err
 	case err = <-served:
 		stopMaintenance()
-		return errors.Join(fmt.Errorf("serve clients: %w", err), d.stop())
+		return errors.Join(fmt.Errorf("serve clients: %w", err), d.stop(shutdownTimeout))
 	case err = <-d.fatal:
 		// A failed disk can block a graceful stop for ever, so leave at once.
 		d.logger.Error("giving up", "error", err)
@@ -248,8 +248,8 @@ func (d *daemon) serve(ctx context.Context) (err error) {
 
 // stop refuses new work, hands leadership over and closes everything. The API responds until the node
 // has stopped, so that /readyz can say so.
-func (d *daemon) stop() error {
-	ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
+func (d *daemon) stop(timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	d.api.Drain()
 	err := d.node.Shutdown(ctx)

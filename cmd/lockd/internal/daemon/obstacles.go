@@ -57,7 +57,7 @@ func (d *daemon) obstacles() (found []cluster.Obstacle, isTrying bool) {
 		return nil, true
 	}
 	found, isTrying = d.trials.obstacles()
-	found = slices.Concat(found, d.taskObstacles(), d.outsiderObstacles(), d.formerObstacles())
+	found = slices.Concat(found, d.taskObstacles(), d.outsiderObstacles(), d.formerObstacles(), d.fleetObstacles())
 	for i := range found {
 		found[i].Member = memberid.Name(d.member.Identity.ID)
 	}
