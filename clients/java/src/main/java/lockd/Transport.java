@@ -27,6 +27,8 @@ final class Transport {
     private static final int FEW_PROCESSORS = 2;
     /** How long a request beyond those few waits for a stream to open, once HTTP is known to work. */
     private static final long STREAM_PATIENCE_MS = 1000;
+    /** For so long after the first response, only waiting requests get further connections. */
+    private static final long WARM_UP_MS = 5000;
     /** So many requests without a pause open a stream, even if they come from one caller. */
     private static final int LONG_SERIES = 32;
     private static final long HTTP_PAUSE_MS = 500;
@@ -225,7 +227,8 @@ final class Transport {
                 answer.completeExceptionally(error);
             } else {
                 boolean isQueued = pollMs != null && body.text("result").equals("queued");
-                boolean hasRoom = addConnection();
+                boolean isWarm = Clock.now() - firstResponseAt >= WARM_UP_MS;
+                boolean hasRoom = (isQueued || isWarm) && addConnection();
                 ticker.after(isQueued && !hasRoom ? Math.min(pollMs, ASK_EVERY_MS) : 0, () -> answer.complete(body));
             }
         });
