@@ -25,10 +25,8 @@ final class Transport {
      */
     private static final int FEW_CONNECTIONS = 4;
     private static final int FEW_PROCESSORS = 2;
-    /** How long a request beyond those few waits for a stream to open, once HTTP is known to work. */
+    /** How long a request beyond those few waits for a stream to open, after the warm-up. */
     private static final long STREAM_PATIENCE_MS = 1000;
-    /** For so long after the first response, only waiting requests get further connections. */
-    private static final long WARM_UP_MS = 5000;
     /** So many requests without a pause open a stream, even if they come from one caller. */
     private static final int LONG_SERIES = 32;
     private static final long HTTP_PAUSE_MS = 500;
@@ -49,8 +47,8 @@ final class Transport {
     /** By {@link #streamKey}. */
     private final Map<List<Object>, CompletableFuture<Stream>> streams = new ConcurrentHashMap<>();
     private final AtomicLong seriesLength = new AtomicLong();
+    private final WarmUp warmUp = new WarmUp();
     private volatile long lastHttpAt;
-    private volatile long firstResponseAt = Long.MAX_VALUE;
 
     Transport(Connections connections, Nodes nodes, Threads threads, Ticker ticker) {
         this.connections = connections;
@@ -98,7 +96,7 @@ final class Transport {
 
     private void giveUpIfLate(CompletableFuture<Stream> opening, CompletableFuture<Json> answer) {
         ticker.after(STREAM_PATIENCE_MS, () -> {
-            if (firstResponseAt <= Clock.now() - STREAM_PATIENCE_MS / 2) {
+            if (warmUp.isOver()) {
                 opening.complete(null);
             } else if (!opening.isDone() && !answer.isDone()) {
                 giveUpIfLate(opening, answer);
@@ -227,8 +225,7 @@ final class Transport {
                 answer.completeExceptionally(error);
             } else {
                 boolean isQueued = pollMs != null && body.text("result").equals("queued");
-                boolean isWarm = Clock.now() - firstResponseAt >= WARM_UP_MS;
-                boolean hasRoom = (isQueued || isWarm) && addConnection();
+                boolean hasRoom = (isQueued || warmUp.isOver()) && addConnection();
                 ticker.after(isQueued && !hasRoom ? Math.min(pollMs, ASK_EVERY_MS) : 0, () -> answer.complete(body));
             }
         });
@@ -236,11 +233,12 @@ final class Transport {
     }
 
     private Json overHttp(Node node, Call call, Long pollMs) throws IOException, InterruptedException {
+        warmUp.noteRequest();
         try {
             HttpResponse<String> answer =
                     connections.send(node, call, pollMs == null ? call.body : call.body.with("poll", pollMs + "ms"));
             AnswerReader.check(answer);
-            firstResponseAt = Math.min(firstResponseAt, Clock.now());
+            warmUp.noteResponse();
             nodes.noteLeader(answer.headers().firstValue("Lockd-Leader").orElse(""));
             Json body = Json.parse(answer.body());
             if (answer.statusCode() >= 300) {
