@@ -64,7 +64,8 @@ func TestJavaStartsWithAFifthOfACore(t *testing.T) {
 	if !real.Long() {
 		t.Skip("takes long: run 'make clients LENGTH=long'")
 	}
-	x := javaTrial(t, true)
+	needDrivers(t)
+	x := newTrial(t, java, true) // beside other tests, the JVM would get less than its quota
 	counter := real.StartProxy(t, hostOf(x.Leader()))
 	x.env = append(x.env, smallJVM, "LOCKD_CREDENTIALS="+real.Credentials(), "LOCKD_ADDR=https://"+counter.Addr())
 	// Users have none of the flags that speed up the other drivers.
