@@ -144,7 +144,15 @@ final class Transport {
     /** Opens a stream that reports the sessions which have lost something. */
     Stream openStream(Node node, Consumer<String> onLoss) throws IOException, InterruptedException {
         var stream = new Stream(threads, ticker, onLoss);
-        stream.start(connections.openWebSocket(node, stream));
+        long timeoutAt = Clock.now() + Attempt.ATTEMPT_MS;
+        try {
+            stream.start(connections.openWebSocket(node, stream));
+        } catch (IOException e) {
+            if (Clock.now() < timeoutAt) { // so the JVM's speed was not the cause
+                warmUp.skip();
+            }
+            throw e;
+        }
         return stream;
     }
 
@@ -152,16 +160,14 @@ final class Transport {
      * Allows one more connection, and reports whether it could. Without a stream, a waiting request needs one of its
      * own to get its grant at once.
      */
-    private boolean addConnection() {
-        int former = connectionLimit.getAndUpdate(limit -> Math.min(limit + 1, MAX_CONNECTIONS));
-        if (former == MAX_CONNECTIONS) {
+    private synchronized boolean addConnection() {
+        if (connectionLimit.get() == MAX_CONNECTIONS) {
             return false;
         }
+        int limit = connectionLimit.incrementAndGet();
         free.release();
-        if (former + 1 == MAX_CONNECTIONS) {
-            withoutStream.setMaximumPoolSize(MAX_CONNECTIONS);
-            withoutStream.setCorePoolSize(MAX_CONNECTIONS);
-        }
+        withoutStream.setMaximumPoolSize(limit);
+        withoutStream.setCorePoolSize(limit);
         return true;
     }
 

@@ -18,6 +18,10 @@ final class WarmUp {
         end = Math.min(end, now + Math.min(FACTOR * (now - begin), MAX_MS));
     }
 
+    void skip() {
+        end = Long.MIN_VALUE;
+    }
+
     boolean isOver() {
         return Clock.now() >= end;
     }
