@@ -67,6 +67,9 @@ final class Keeper {
     }
 
     private void checkAll() throws InterruptedException {
+        // Closed sessions must not pile up while a keepalive hangs. One stays, so that renewAll frees the spare files.
+        Session oldest = sessions.peek();
+        sessions.removeIf(session -> session != oldest && !session.isRenewed());
         sessions.stream().filter(Session::isRenewed).forEach(Session::checkLease);
         Thread.sleep(tickMs);
     }
