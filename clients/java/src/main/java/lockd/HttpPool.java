@@ -89,7 +89,7 @@ final class HttpPool {
         if (socket == null) {
             overdue.add(node);
             handshake.whenComplete((late, error) -> overdue.remove(node));
-            throw new IOException("the node offers no stream");
+            throw new IOException("the node offers no stream", handshake.handle((late, error) -> error).getNow(null));
         }
         return socket;
     }

@@ -3,6 +3,7 @@ package lockd;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.http.HttpResponse;
+import java.net.http.WebSocketHandshakeException;
 import java.nio.channels.UnresolvedAddressException;
 import java.util.List;
 import java.util.Map;
@@ -144,16 +145,19 @@ final class Transport {
     /** Opens a stream that reports the sessions which have lost something. */
     Stream openStream(Node node, Consumer<String> onLoss) throws IOException, InterruptedException {
         var stream = new Stream(threads, ticker, onLoss);
-        long timeoutAt = Clock.now() + Attempt.ATTEMPT_MS;
         try {
             stream.start(connections.openWebSocket(node, stream));
         } catch (IOException e) {
-            if (Clock.now() < timeoutAt) { // so the JVM's speed was not the cause
+            if (isStreamRefused(e)) {
                 warmUp.skip();
             }
             throw e;
         }
         return stream;
+    }
+
+    private static boolean isStreamRefused(Throwable error) {
+        return error != null && (error instanceof WebSocketHandshakeException || isStreamRefused(error.getCause()));
     }
 
     /**
