@@ -1935,7 +1935,7 @@ paths:
       summary: Report whether the node can serve and acknowledge the next log entry
       description: >-
         The node makes a linearizable read. The response is 503 if that fails, if the node is still catching
-        up, or if its disk has stalled; `detail` says which. Wait for 200 before you stop another node.
+        up or is stopping, or if its disk has stalled; `detail` says which. Wait for 200 before you stop another node.
 
 
         While all disks are stalled, all nodes return 503, although keepalives and reads still work. A load

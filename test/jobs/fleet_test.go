@@ -228,7 +228,8 @@ func TestALeaderThatWaitsForItsFleetDoesNotLookHealthy(t *testing.T) {
 	real.Await(t, patience, "all are connected", func() bool { return sum(t, "lockd_http_connections", leader) >= 520 })
 	leader.Signal(syscall.SIGTERM)
 	real.Await(t, patience, "it has handed over", func() bool { return !leader.Answers("/leader") })
-	out, err := exec.Command(binaries.Lockctl(), "check", "--addr", followers[0].URL, "--credentials", f.users[2]).Output()
+	out, err := exec.Command(binaries.Lockctl(), "check", "--addr", followers[0].URL,
+		"--credentials", f.users[2]).Output()
 	if err == nil || !strings.Contains(string(out), "it is stopping") {
 		t.Errorf("check says %s", out)
 	}

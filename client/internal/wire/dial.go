@@ -48,8 +48,8 @@ func newDialer() *net.Dialer {
 	}
 }
 
-// newNetResolver returns a resolver that gives each name server timeout at most. Go's default is 5 s, which is
-// as long as users wait for a whole command.
+// newNetResolver returns a resolver that waits at most timeout for each name server. Go's default is 5 s, which
+// is as long as users wait for a whole command.
 func newNetResolver(timeout time.Duration) *net.Resolver {
 	return &net.Resolver{Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := new(net.Dialer).DialContext(ctx, network, address)

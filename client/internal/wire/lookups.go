@@ -105,7 +105,8 @@ func (r *resolver) refresh(host string, maxAge time.Duration) *lookup {
 	return l
 }
 
-// lookUpBothWays asks patiently, for name servers that are slow. Meanwhile it keeps asking, for those that were away.
+// lookUpBothWays runs one long lookup, in case the name servers are slow. Meanwhile it repeats short ones, in case
+// they were down and have recovered.
 func (r *resolver) lookUpBothWays(ctx context.Context, host string) ([]netip.Addr, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	var foundMeanwhile []netip.Addr

@@ -73,7 +73,8 @@ func TestAStalledLookupIsReportedAndContinues(t *testing.T) {
 					return nil, silence
 				}
 			}
-			r := &resolver{ctx: t.Context(), latest: map[string]*lookup{}, lookUp: within(s), lookUpPatiently: within(5 * s)}
+			r := &resolver{ctx: t.Context(), latest: map[string]*lookup{}}
+			r.lookUp, r.lookUpPatiently = within(s), within(5*s)
 			if _, err := r.addresses(t.Context(), "locks"); !errors.Is(err, silence) || time.Since(began) != s {
 				t.Errorf("%s: the first dial got %v after %v", name, err, time.Since(began))
 			}

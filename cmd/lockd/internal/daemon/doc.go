@@ -8,4 +8,5 @@
 // API. bootstrap.go serves both ports while the nodes in --initial-cluster find each other.
 // maintenance.go handles SIGHUP and the service manager, and audit.go makes the records of --audit-log.
 // obstacles.go, nextstart.go, tasks.go and outsiders.go find what 'lockctl check' warns of.
+// fleet.go delays the stop of a leader with many clients.
 package daemon

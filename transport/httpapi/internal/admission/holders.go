@@ -88,8 +88,8 @@ func (c *Client) UseSessionBriefly(ttl, wait time.Duration) { c.UseSession(min(t
 // AdmitSession is UseSession for a session that the client wants to open. It returns a problem with
 // api.CodeOverloaded if the node has no room for another holder.
 //
-// sessions counts those of the cluster. If they are too few to need a share, its connections are left over from
-// closed sessions, or belong to the pool of a proxy.
+// sessions counts the cluster's sessions. Nobody is refused while they are too few to fill a user's share. The
+// counted connections are then left over from closed sessions, or belong to the pool of a proxy.
 func (c *Client) AdmitSession(ttl time.Duration, sessions func() int) *api.Problem {
 	isNewcomer := c.conn != nil && !c.conn.isHolder.Load()
 	mayRefuse := isNewcomer && sessions()*sessionConnections >= c.conn.all.holders.share(c.Account())

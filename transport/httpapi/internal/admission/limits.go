@@ -43,7 +43,7 @@ const (
 	// maxHolderTime bounds how long a connection counts as a holder's after a keepalive. A session with a longer
 	// TTL has time to connect again.
 	maxHolderTime = time.Minute
-	// sessionConnections is on how many connections one session is taken to depend at most.
+	// sessionConnections is the most connections that one session needs.
 	sessionConnections = 3
 
 	// ConnectionBytes is the most that the requests of a connection count in its buffers, and maxSendCharge the
