@@ -26,9 +26,13 @@ final class AnswerReader implements HttpResponse.BodySubscriber<String> {
 
     /** Throws unless the answer comes from a node. */
     static void check(HttpResponse<String> answer) throws IOException {
-        if (answer.headers().firstValue(NODE_HEADER).isEmpty()) {
+        if (!isFromNode(answer)) {
             throw new IOException("status " + answer.statusCode() + " from something that is not lockd");
         }
+    }
+
+    static boolean isFromNode(HttpResponse<String> answer) {
+        return answer.headers().firstValue(NODE_HEADER).isPresent();
     }
 
     @Override

@@ -30,6 +30,8 @@ final class Connections {
     /** For the nodes to which a proxy applies: that proxy, or null while they are reached directly. */
     private final Map<Node, CompletableFuture<Proxy>> routes = new ConcurrentHashMap<>();
     private final Map<Node, String> proxyFailures = new ConcurrentHashMap<>();
+    /** For each node, the last IP address at which lockd has responded to a request without the host's name. */
+    private final Map<Node, String> confirmedIps = new ConcurrentHashMap<>();
     private final AtomicLong generation = new AtomicLong();
     private volatile String token;
 
@@ -47,7 +49,7 @@ final class Connections {
         rereader.refresh();
         Proxy proxy = route(node);
         try {
-            Node target = proxy == null ? locate(node) : node;
+            Node target = proxy == null ? locate(node, call.kind) : node;
             HttpRequest.Builder request = HttpRequest.newBuilder(target.uri(call.path)).method(call.method,
                     body == null ? BodyPublishers.noBody() : BodyPublishers.ofString(body.toString()));
             headers(proxy, true).forEach(request::header);
@@ -62,7 +64,7 @@ final class Connections {
     WebSocket openWebSocket(Node node, WebSocket.Listener listener) throws IOException, InterruptedException {
         rereader.refresh();
         Proxy proxy = route(node);
-        Node target = proxy == null ? locate(node) : node;
+        Node target = proxy == null ? locate(node, Call.Kind.COMMAND) : node;
         HttpPool pool = pools.get(target, Call.Kind.COMMAND, locate(proxy));
         WebSocket.Builder builder = pool.newWebSocketBuilder();
         headers(proxy, true).forEach(builder::header);
@@ -106,8 +108,11 @@ final class Connections {
     }
 
     /** Returns the node, at its last known address while its lookups fail or are late. */
-    private Node locate(Node node) throws IOException, InterruptedException {
+    private Node locate(Node node, Call.Kind kind) throws IOException, InterruptedException {
         if (node.ip() != null) {
+            if (!reachesLockd(node, node, kind)) {
+                throw new IOException("something that is not lockd responds at this address");
+            }
             return node;
         }
         String host = node.host();
@@ -115,7 +120,31 @@ final class Connections {
             throw Lookups.unknownName(); // perhaps only the proxy can resolve it, so do not spend an attempt on it
         }
         String usable = lookups.usable(host);
-        return usable.equals(host) ? node : new Node(node.url(), usable);
+        if (usable.equals(host)) {
+            return node;
+        }
+        var target = new Node(node.url(), usable);
+        if (reachesLockd(node, target, kind)) {
+            return target;
+        }
+        lookups.awaitSuccess(host);
+        return node;
+    }
+
+    /**
+     * Reports whether lockd responds at {@code target}, which is {@code node} at an IP address. That address is then
+     * the Host header, so a balancer that routes by it would pass the API token to another service.
+     */
+    private boolean reachesLockd(Node node, Node target, Call.Kind kind) throws IOException, InterruptedException {
+        if (target.ip().equals(confirmedIps.get(node))) {
+            return true;
+        }
+        HttpRequest withoutToken = HttpRequest.newBuilder(target.uri("/livez")).timeout(TRIAL).build();
+        boolean isLockd = AnswerReader.isFromNode(pools.get(target, kind, null).send(node, withoutToken));
+        if (isLockd) {
+            confirmedIps.put(node, target.ip());
+        }
+        return isLockd;
     }
 
     /** Does the same for a proxy, which may be null. */

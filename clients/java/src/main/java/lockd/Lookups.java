@@ -74,6 +74,15 @@ final class Lookups {
         return lookup.hasSucceeded ? host : lookup.addresses.get(0);
     }
 
+    /** Waits for a lookup, however late it is, and fails with it. */
+    void awaitSuccess(String host) throws UnknownHostException, InterruptedException {
+        Lookup lookup = refresh(host);
+        lookup.done.await();
+        if (!lookup.hasSucceeded) {
+            throw unknownName();
+        }
+    }
+
     static UnknownHostException unknownName() {
         return new UnknownHostException("the name is unknown");
     }
