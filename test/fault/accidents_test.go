@@ -12,6 +12,8 @@ const threeMembers = `n1,n2,n3$ make install
 const refused = `n1,n2,n3,n4$ refused() { local words=$1 out; shift; ! out=$("$@" 2>&1) && grep -- "$words" <<<"$out" || ! echo "$out"; }`
 
 // A firewall's reload keeps the open connections.
+//
+// Without --foreground, timeout sends TERM twice. The second can kill "lockd restart" before it releases its lock.
 const newConnections = `n1,n2,n3$ close() { iptables -A INPUT -p tcp --syn --dport $1 -j REJECT; }
 	n3$ close 7411
 	n1,n2,n3? refused 'WARNING.*no new connection reaches n3' lockctl check
@@ -29,13 +31,13 @@ const newConnections = `n1,n2,n3$ close() { iptables -A INPUT -p tcp --syn --dpo
 
 	n1$ cp /var/lib/lockd/cluster.key kept.key && lockd key >/var/lib/lockd/cluster.key
 	n2? refused 'n1 reports: the next start would leave the cluster' lockctl check
-	n1? refused 'Waiting.*would leave the cluster' timeout 2 lockd restart
+	n1? refused 'Waiting.*would leave the cluster' timeout --foreground 2 lockd restart
 	n1$ cp kept.key /var/lib/lockd/cluster.key
 
 	n2$ openssl req -x509 -newkey ed25519 -nodes -days 3 -subj /CN=n2 -addext subjectAltName=DNS:n2.test -keyout node.key -out node.crt
 	n2$ install -o lockd -m 600 node.crt node.key /etc/lockd/ && sed -i 's/^#tls-/tls-/' /etc/lockd/lockd.yaml
 	n2$ lockd check-config >said && grep 'Warning: clients refuse https://10.0.0.2:7410.*has n2.test' said && grep 'Warning.*expires' said
-	n2? refused 'Waiting.*clients refuse' timeout 2 lockd restart
+	n2? refused 'Waiting.*clients refuse' timeout --foreground 2 lockd restart
 	n2$ systemctl restart lockd
 	n1? refused 'n2 reports: clients refuse https://10.0.0.2:7410.*certificate of n2 expires' lockctl check
 	n4$ refused 'does not name this address' bin/lockctl --credentials ci.lockd --addr https://10.0.0.2:7410 list
