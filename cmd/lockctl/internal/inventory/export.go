@@ -54,6 +54,9 @@ func CSV(resources []api.Resource, below string) string {
 		if !isWholeReference(x.Ref) || x.Ref == below {
 			values[0] = "/" + x.Ref
 		}
+		if !needsMark(values[0]) && valueOfCell(values[0]) != values[0] {
+			values[0] += "/" // or the name would lose a space at its end
+		}
 		for _, key := range keys {
 			values = append(values, x.Labels[key])
 		}

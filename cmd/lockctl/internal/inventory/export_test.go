@@ -34,6 +34,7 @@ func FuzzAnExportIsReadAsItWas(f *testing.F) {
 	for _, value := range append(plainValues, fragileValues...) {
 		f.Add(value)
 	}
+	f.Add("0' /") // the name ends with an apostrophe and a space, but no label does
 	f.Fuzz(func(t *testing.T, value string) {
 		parsed, err := gate.ParseLabels(api.Labels{"k": value, "name": value, "ref": value})
 		name, wrong := gate.ParseReference(value + "/" + value)
