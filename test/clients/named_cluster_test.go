@@ -1,13 +1,8 @@
 package clients
 
 import (
-	"crypto/tls"
 	"fmt"
 	"net"
-	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -104,30 +99,6 @@ func (x *namedCluster) giveNewAddress(n *real.Node) {
 		former.Disconnect()
 	}
 	x.fronts[n] = real.NewProxy(x.T, listener, hostOf(n))
-}
-
-// startBalancer terminates TLS with the nodes' certificate on 127.0.0.1, and returns its port.
-func (x *namedCluster) startBalancer(serve func(node http.Handler, w http.ResponseWriter, r *http.Request)) int {
-	leader := x.Leader()
-	var certificate tls.Certificate
-	for _, arg := range leader.Args {
-		if file, found := strings.CutPrefix(arg, "--tls-cert="); found {
-			var err error
-			certificate, err = tls.LoadX509KeyPair(file, file)
-			x.must(err)
-		}
-	}
-	transport := new(http.Transport)
-	real.Authenticate(transport) // only for its CA
-	node := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "https", Host: hostOf(leader)})
-	node.Transport = transport
-	balancer := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		serve(node, w, r)
-	}))
-	balancer.TLS = &tls.Config{Certificates: []tls.Certificate{certificate}}
-	balancer.StartTLS()
-	x.Cleanup(balancer.Close)
-	return balancer.Listener.Addr().(*net.TCPAddr).Port
 }
 
 // withNameServer returns a command that has a name server of its own, and that server.

@@ -3,7 +3,6 @@ package clients
 import (
 	"fmt"
 	"net"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -34,6 +33,8 @@ func TestNamesNeverCostALock(t *testing.T) {
 		{"slow name server and a silent proxy", true, bypassesSilentProxy},
 		{"wrong name at the last known address", false, checksNameAtLastAddress},
 		{"slow name server and a balancer that routes by name", true, keepsTokenFromOtherServices},
+		{"second address of a balancer that demands a token", false, usesSecondAddressOfGuardedBalancer},
+		{"NXDOMAIN and a balancer that passes only the API", true, remembersBalancerThatPassesOnlyAPI},
 		{"prompt exit", true, exitsWithoutNameServers},
 	} {
 		if real.Long() || !s.isLong {
@@ -215,36 +216,6 @@ func checksNameAtLastAddress(x *namedCluster) {
 	wantRefusals()
 	x.breakDNS(dnsServFail)
 	wantRefusals()
-}
-
-// The balancer passes requests with any other Host header to another service.
-func keepsTokenFromOtherServices(x *namedCluster) {
-	const host = "balancer.locks.test"
-	port := x.startBalancer(func(node http.Handler, w http.ResponseWriter, r *http.Request) {
-		if strings.HasPrefix(r.Host, host) {
-			r.Host = hostOf(x.Leader())
-			node.ServeHTTP(w, r)
-			return
-		}
-		if r.Header.Get("Authorization") != "" {
-			x.Errorf("the other service has got the API token from %s", r.UserAgent())
-		}
-		http.NotFound(w, r)
-	})
-	x.zone.addresses.Clear()
-	x.zone.addresses.Store(host, "127.0.0.1")
-	x.zone.delay = 700 * time.Millisecond
-	x.env = append(x.env, fmt.Sprintf("LOCKD_ADDR=https://%s:%d", host, port))
-	x.shortenJavaCache()
-	consoles := x.consoles()
-	for range 3 {
-		for _, p := range consoles {
-			p.do(step{Do: "lock", Names: []any{p.name}, Options: options{"wait": 0}}).do(step{Do: "release"})
-			p.expect("held .*")
-			p.expect("released")
-		}
-		x.idle(cacheTime)
-	}
 }
 
 // The name servers respond only for the given node, so each prefetch takes up to 10 s.

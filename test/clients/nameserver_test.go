@@ -19,7 +19,7 @@ const (
 
 // A zone is what several name servers have in common.
 type zone struct {
-	// addresses maps each name to its IPv4 address. Both are strings.
+	// addresses maps each name to its IPv4 addresses, separated by spaces. Both are strings.
 	addresses sync.Map
 	// ignored contains the names that get no response.
 	ignored  sync.Map
@@ -79,9 +79,12 @@ func (s *nameServer) respond(query []byte) []byte {
 		return response
 	}
 	s.served.Store(host, true)
-	response[7] = 1 // the number of records
 	record := []byte{0xc0, headerBytes, 0, typeA, 0, classIN, 0, 0, 0, 0, 0, net.IPv4len}
-	return slices.Concat(response, record, net.ParseIP(address.(string)).To4())
+	for ip := range strings.FieldsSeq(address.(string)) {
+		response[7]++ // the number of records
+		response = slices.Concat(response, record, net.ParseIP(ip).To4())
+	}
+	return response
 }
 
 func (s *nameServer) hasServed(host string) bool {

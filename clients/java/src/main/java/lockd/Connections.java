@@ -10,6 +10,7 @@ import java.net.http.HttpResponse;
 import java.net.http.WebSocket;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -109,10 +110,7 @@ final class Connections {
 
     /** Returns the node, at its last known address while its lookups fail or are late. */
     private Node locate(Node node, Call.Kind kind) throws IOException, InterruptedException {
-        if (node.ip() != null) {
-            if (!reachesLockd(node, node, kind)) {
-                throw new IOException("something that is not lockd responds at this address");
-            }
+        if (node.ip() != null) { // it gets no check, because a balancer may refuse all requests without a token
             return node;
         }
         String host = node.host();
@@ -139,12 +137,15 @@ final class Connections {
         if (target.ip().equals(confirmedIps.get(node))) {
             return true;
         }
-        HttpRequest withoutToken = HttpRequest.newBuilder(target.uri("/livez")).timeout(TRIAL).build();
-        boolean isLockd = AnswerReader.isFromNode(pools.get(target, kind, null).send(node, withoutToken));
-        if (isLockd) {
-            confirmedIps.put(node, target.ip());
+        // A node may log the second request as refused, but some balancers pass only the API.
+        for (String path : List.of("/livez", "/v1/leader")) {
+            HttpRequest withoutToken = HttpRequest.newBuilder(target.uri(path)).timeout(TRIAL).build();
+            if (AnswerReader.isFromNode(pools.get(target, kind, null).send(node, withoutToken))) {
+                confirmedIps.put(node, target.ip());
+                return true;
+            }
         }
-        return isLockd;
+        return false;
     }
 
     /** Does the same for a proxy, which may be null. */
