@@ -3,6 +3,7 @@ package history
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 )
 
@@ -11,54 +12,44 @@ import (
 // at any time. SeparateAcquires does not change ops.
 func SeparateAcquires(ops []Op) []Op {
 	ops = splitRegrants(ops)
-	last := lastTokens(ops)
-	if len(last) == 0 {
-		return ops
-	}
-	ops = slices.Clone(ops)
+	last := lastGrants(ops)
 	earlier := make(map[string]Op)
 	// seen has one token of each earlier acquire of a run. The tokens of one acquire are adjacent.
 	seen := make(map[string][]uint64)
-	first := func(p holdKey, token uint64) (string, bool) {
-		acquire, again := last[p]
-		if !again { // a refusal lists holders under the name that it was asked for, not under their own
-			acquire, again = last[holdKey{run: p.run}]
+	runOf := func(p holdKey, token uint64) string {
+		grant, isEarlier := grantAfter(last[p.run], p.name, token)
+		if !isEarlier {
+			return p.run
 		}
-		if !again || token == 0 || token >= acquire.token {
-			return "", false
-		}
-		op := acquire.op
+		op := grant.op
 		nth := slices.IndexFunc(seen[p.run], func(t uint64) bool {
-			return max(t, token)-min(t,
-				token) < uint64(len(op.Wants))
+			return max(t, token)-min(t, token) < uint64(len(op.Wants))
 		})
 		if nth < 0 {
 			nth, seen[p.run] = len(seen[p.run]), append(seen[p.run], token)
 		}
 		run := fmt.Sprint(p.run, " before ", nth+1)
-		op.Run, op.Outcome, op.End, op.Index, op.Exact, op.Queued = run, Unknown, Never, 0, false, nil
-		op.Wants = slices.Clone(op.Wants)
-		for i := range op.Wants {
-			op.Wants[i].Token = 0
+		isNamed := grant.name == p.name
+		if !isNamed && len(op.Wants) < len(last[p.run]) {
+			op = anyOneOf(last[p.run])
 		}
-		earlier[run] = op
-		return run, true
+		if _, isKnown := earlier[run]; isNamed || !isKnown {
+			earlier[run] = withoutAnswer(op, run)
+		}
+		return run
 	}
 	for i := range ops {
 		op := &ops[i]
 		op.Holders = slices.Clone(op.Holders)
 		for j, h := range op.Holders {
-			if run, yes := first(holdKey{h.Run, h.Name}, h.Token); yes {
-				op.Holders[j].Run = run
-			}
+			op.Holders[j].Run = runOf(holdKey{h.Run, h.Name}, h.Token)
 		}
 		if op.Kind == Break {
-			if run, yes := first(holdKey{op.Run, op.Wants[0].Name}, op.Wants[0].Token); yes {
-				op.Run = run
-			}
+			op.Run = runOf(holdKey{op.Run, op.Wants[0].Name}, op.Wants[0].Token)
 		}
 	}
-	for _, op := range earlier {
+	for _, run := range slices.Sorted(maps.Keys(earlier)) {
+		op := earlier[run]
 		ops = append(ops, op)
 		op.Kind = Release
 		ops = append(ops, op)
@@ -66,10 +57,32 @@ func SeparateAcquires(ops []Op) []Op {
 	return ops
 }
 
-// splitRegrants makes two acquires of one that got only some of its names anew: an operator had broken them after an
-// earlier acquire, and the run had kept the others (rule 3). The acquire of the kept names comes first.
+// withoutAnswer returns a copy of an acquire, for another run and without an answer.
+func withoutAnswer(op Op, run string) Op {
+	op.Run, op.Outcome, op.End, op.Index, op.Exact, op.Queued = run, Unknown, Never, 0, false, nil
+	op.Wants = slices.Clone(op.Wants)
+	for i := range op.Wants {
+		op.Wants[i].Token = 0
+	}
+	return op
+}
+
+// anyOneOf returns an acquire of any one name of a call that [splitRegrants] has split.
+func anyOneOf(last []lastGrant) Op {
+	op := last[0].op
+	for _, grant := range last {
+		w := grant.op.Wants[0]
+		w.Token = 0
+		op.Pool = append(op.Pool, w)
+	}
+	op.Any, op.Wants = 1, op.Pool
+	return op
+}
+
+// splitRegrants makes one operation for each name of a call that got a broken name anew. The run may have kept its
+// other names meanwhile (rule 3), so they need not come from one grant.
 func splitRegrants(ops []Op) (split []Op) {
-	broken := make(map[holdKey]uint64)
+	highest, broken := highestTokens(ops), make(map[holdKey]uint64)
 	for _, op := range ops {
 		if op.Kind == Break && op.mayBeApplied() {
 			key := holdKey{op.Run, op.Wants[0].Name}
@@ -77,57 +90,81 @@ func splitRegrants(ops []Op) (split []Op) {
 		}
 	}
 	for _, op := range ops {
-		kept, anew := op, op
-		kept.Wants, anew.Wants = nil, nil
-		kept.Index, kept.Exact, kept.Queued = 0, false, nil
-		var brokenToken uint64
-		for _, w := range op.Wants {
-			if token := broken[holdKey{op.Run, w.Name}]; token != 0 && token < w.Token {
-				anew.Wants, brokenToken = append(anew.Wants, w), token
-			} else {
-				kept.Wants = append(kept.Wants, w)
-			}
+		isAnew := func(w Want) bool {
+			token := broken[holdKey{op.Run, w.Name}]
+			// Without an answer, the only sign may be a refusal, which does not say which name a token is for.
+			isOutdated := op.Outcome == Unknown && token+uint64(len(op.Wants)) <= highest[holdKey{run: op.Run}]
+			return token != 0 && (token < highest[holdKey{op.Run, w.Name}] || isOutdated)
 		}
-		isLater := func(w Want) bool { return w.Token >= brokenToken+uint64(len(op.Wants)) }
-		if op.Kind == Acquire && op.Again && len(anew.Wants) > 0 && len(kept.Wants) > 0 &&
-			!slices.ContainsFunc(kept.Wants, isLater) {
-			split = append(split, kept, anew)
-		} else {
+		if !op.Again || !slices.ContainsFunc(op.Wants, isAnew) {
 			split = append(split, op)
+			continue
+		}
+		for _, w := range op.Wants {
+			one := op
+			one.Wants, one.Index, one.Exact, one.Queued = []Want{w}, 0, false, nil
+			split = append(split, one)
 		}
 	}
 	return split
 }
 
-// A lastGrant is the last known grant of a name to a run with Again.
-type lastGrant struct {
-	op    Op
-	token uint64
-}
-
-// lastTokens also has the lowest token of each run's last grant, under the empty name.
-func lastTokens(ops []Op) map[holdKey]lastGrant {
-	last := make(map[holdKey]lastGrant)
-	for _, op := range ops {
-		if op.Kind == Acquire && op.Again {
-			for _, w := range op.Wants {
-				last[holdKey{op.Run, w.Name}] = lastGrant{op, w.Token}
-			}
-			lowest := slices.MinFunc(op.Wants, func(a, b Want) int { return cmp.Compare(a.Token, b.Token) })
-			if kept, isSplit := last[holdKey{run: op.Run}]; isSplit {
-				lowest.Token = min(lowest.Token, kept.token)
-			}
-			last[holdKey{run: op.Run}] = lastGrant{op, lowest.Token}
+// highestTokens returns the highest token that any answer shows for each run and name. The empty name stands for all.
+func highestTokens(ops []Op) map[holdKey]uint64 {
+	highest := make(map[holdKey]uint64)
+	note := func(run string, name Name, token uint64) {
+		for _, p := range []holdKey{{run, name}, {run: run}} {
+			highest[p] = max(highest[p], token)
 		}
 	}
 	for _, op := range ops {
 		for _, h := range op.Holders {
-			p := holdKey{h.Run, h.Name}
-			if l, again := last[p]; again && l.op.Outcome == Unknown {
-				l.token = max(l.token, h.Token)
-				last[p] = l
+			note(h.Run, h.Name, h.Token)
+		}
+		if op.Kind == Acquire {
+			for _, w := range op.Wants {
+				note(op.Run, w.Name, w.Token)
 			}
 		}
 	}
+	return highest
+}
+
+// A lastGrant is the last known grant of a name to a run with Again.
+type lastGrant struct {
+	op   Op
+	name Name
+	// token is a lower bound if op has no answer.
+	token uint64
+}
+
+// lastGrants returns the last grants of each run with Again.
+func lastGrants(ops []Op) map[string][]lastGrant {
+	highest, last := highestTokens(ops), make(map[string][]lastGrant)
+	for _, op := range ops {
+		if op.Kind != Acquire || !op.Again {
+			continue
+		}
+		for _, w := range op.Wants {
+			// The other tokens of the last grant are adjacent to the highest one.
+			if token, others := highest[holdKey{run: op.Run}], uint64(len(op.Wants)-1); op.Outcome == Unknown {
+				w.Token = token - min(token, others)
+			}
+			last[op.Run] = append(last[op.Run], lastGrant{op, w.Name, w.Token})
+		}
+	}
 	return last
+}
+
+// grantAfter returns the one of a run's last grants that has followed a hold, if there is one.
+func grantAfter(last []lastGrant, name Name, token uint64) (grant lastGrant, isEarlier bool) {
+	if len(last) == 0 || token == 0 {
+		return grant, false
+	}
+	if i := slices.IndexFunc(last, func(g lastGrant) bool { return g.name == name }); i >= 0 {
+		return last[i], token < last[i].token
+	}
+	// A refusal lists holders under the name that it was asked for, not under their own.
+	grant = slices.MaxFunc(last, func(a, b lastGrant) int { return cmp.Compare(a.token, b.token) })
+	return grant, token < grant.token && !slices.ContainsFunc(last, func(g lastGrant) bool { return g.token == token })
 }
