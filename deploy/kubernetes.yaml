@@ -56,7 +56,7 @@ spec:
                 matchLabels: {app: lockd}
       containers:
         - name: lockd
-          image: lockd:0.7.0
+          image: lockd:0.8.0-dev
           args:
             - --name=$(POD)
             - --advertise=https://$(POD).lockd.$(NAMESPACE).svc:7410
