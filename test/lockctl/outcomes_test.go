@@ -32,28 +32,27 @@ func saveAs(t *testing.T, file string, page []step, text string) []step {
 	return shellSteps(fmt.Sprintf("cat >%s <<'EOF'\n%sEOF", file, page[i].Text))
 }
 
-const plays = `
+const playSetUp = `
 echo '[{hosts: localhost, gather_facts: false, tasks: [command: ./deploy.sh]}]' >site.yml
-play() { ansible-playbook -i localhost, -c local -e lockd=$LOCKD_ADDR $1; }
-judge prod/shop sh whole
-FAIL=deploy judge prod/shop sh whole
-for playbook in migrate.yml http.yml; do
-	judge migration play $playbook
-	FAIL=migrate judge migration play $playbook
-done`
+play() { ansible-playbook -i localhost, -c local -e lockd=$LOCKD_ADDR $1; }`
 
 func TestTheRecipesWorkWhenAPlayFails(t *testing.T) {
 	needProgram(t, "ansible-playbook")
 	page := readSteps(t, filepath.Join(real.Root(), "docs/recipes/ansible.md"))
 	whole := saveAs(t, "whole", page, "site.yml")
 	playbooks := slices.DeleteFunc(page, func(s step) bool { return s.Language != "yaml" })
-	setUp := shellSteps(recipeSetUp + outcomeHelpers +
+	setUp := shellSteps(recipeSetUp + outcomeHelpers + playSetUp +
 		"\nexport ANSIBLE_REMOTE_TMP=$PWD/tmp ANSIBLE_PYTHON_INTERPRETER=/usr/bin/python3")
-	runSteps(t, real.Start(t, binaries, 1), slices.Concat(setUp, whole, playbooks, shellCheck(plays, `
-green deploy free succeeded=true failures=0
-red deploy free succeeded=false failures=1
-green migrate free succeeded=true failures=0
-red migrate free succeeded=false failures=1
-green migrate free succeeded=true failures=0
-red migrate free succeeded=false failures=1`)))
+	steps := slices.Concat(setUp, whole, playbooks)
+	// Each play is a step of its own, because together they can exceed stepTime on a busy machine.
+	for _, play := range []struct{ program, command string }{
+		{"deploy", "judge prod/shop sh whole"},
+		{"migrate", "judge migration play migrate.yml"},
+		{"migrate", "judge migration play http.yml"},
+	} {
+		steps = slices.Concat(steps,
+			shellCheck(play.command, "green "+play.program+" free succeeded=true failures=0"),
+			shellCheck("FAIL="+play.program+" "+play.command, "red "+play.program+" free succeeded=false failures=1"))
+	}
+	runSteps(t, real.Start(t, binaries, 1), steps)
 }
