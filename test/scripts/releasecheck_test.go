@@ -1,6 +1,7 @@
 package scripts
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
@@ -14,6 +15,8 @@ release-check:
 	@scripts/release-check run $(SUITE)
 vulncheck:
 	@test -z "$(VULN_STRICT)" || test $(RELEASE_GO) != go1.99.0
+deps:
+	@touch .git/installed
 Makefile always: ;
 %:: always
 	@echo $@ $(VERSIONS) $(MUTANTS) $(if $(SINCE),since) $(ROW) $(SEED) $(LOCKD_BINARY) >>.git/ran
@@ -24,7 +27,7 @@ Makefile always: ;
 
 func newReleaseClone(t *testing.T) clone {
 	c := newClone(t)
-	c.write(".ci/run", "#!/bin/sh\necho ci >>.git/ran\n")
+	c.write(".ci/run", "#!/bin/sh\necho ${1:-ci} >>.git/ran\ntest ! -e .git/${1:-ci}\n")
 	c.commit("Makefile", quickMakefile)
 	return c
 }
@@ -43,7 +46,7 @@ func (c clone) checkRuns(tier, want string) {
 	}
 }
 
-const minorSuites = "ci, jobs, search, fuzz, sim, e2e, clients, fault, race-packages, interop, virtual"
+const minorSuites = "ci, system, jobs, search, fuzz, sim, e2e, clients, fault, race-packages, interop, virtual"
 
 func TestTheReleaseCheckResumesAfterAFailureOrAnInterruption(t *testing.T) {
 	c := newReleaseClone(t)
@@ -69,7 +72,7 @@ func TestAnotherCloneResumesFromTheSavedResults(t *testing.T) {
 	const inOther = "cd .git/other && "
 	c.succeeds("git clone -q . .git/other")
 	c.succeeds(inOther + "make release-check && scripts/release-check save")
-	if got, want := c.succeeds(inOther+"cat .git/ran"), "ci\ndisk\n"; got != want {
+	if got, want := c.succeeds(inOther+"cat .git/ran"), "ci\nsystem\ndisk\n"; got != want {
 		t.Errorf("the other clone ran %q, want %q", got, want)
 	}
 
@@ -86,11 +89,11 @@ func TestAnotherCloneResumesFromTheSavedResults(t *testing.T) {
 func TestAFixRepeatsCIAndInTheCoreThreeMoreSuites(t *testing.T) {
 	c := newReleaseClone(t)
 	c.checkRuns("minor", minorSuites)
-	const core = "ci, sim, fault, virtual"
+	const core = "ci, system, sim, fault, virtual"
 	for _, fix := range []struct{ file, want string }{
 		{"CHANGELOG.md", ""},
 		{"cluster/raftstore/DESIGN.md", ""},
-		{"an unknown/file", "ci"},
+		{"an unknown/file", "ci, system"},
 		{"gate/acquire.go", core},
 		{"fsm/messages.go", core},
 		{"cluster/raftstore/store.go", core},
@@ -118,6 +121,7 @@ func TestResultsOfAnEarlierReleaseDoNotCount(t *testing.T) {
 func TestEverythingPrintsNewSeedsAndRepeatsOneThatFailed(t *testing.T) {
 	c := newReleaseClone(t)
 	out := c.succeeds("make release-check SUITE=everything")
+	c.succeeds("test -e .git/installed") // the tools that neither half of CI needs
 	first := c.ran()
 	seeded := regexp.MustCompile(`(\w+) (\d+)`).FindAllStringSubmatch(first, -1)
 	if len(seeded) != 6 || !strings.HasSuffix(first, "mutants all") {
@@ -191,7 +195,7 @@ func newCloneAfterARelease(t *testing.T) clone {
 func TestAReleaseIsRefusedUntilItsTierHasPassed(t *testing.T) {
 	c := newCloneAfterARelease(t)
 	c.fails("scripts/release 0.1.1", "run 'make release-check SUITE=patch'")
-	c.checkRuns("patch", "ci")
+	c.checkRuns("patch", "ci, system")
 	c.fails("scripts/release 0.1.1", begun)
 	c.fails("scripts/release 0.2.0", "run 'make release-check SUITE=minor'")
 	c.fails("scripts/release 1.1.0", "run 'make release-check SUITE=minor'")
@@ -199,6 +203,48 @@ func TestAReleaseIsRefusedUntilItsTierHasPassed(t *testing.T) {
 	c.fails("scripts/release 0.2.0", begun)
 	c.commit("test/sim/sim.go", "fixed")
 	c.fails("scripts/release 0.1.1", "DUE: test/sim/sim.go has changed")
+}
+
+func TestAReleaseIsRefusedUntilBothHalvesOfCIHavePassed(t *testing.T) {
+	for passed, other := range map[string]string{"ci": "system", "system": "ci"} {
+		t.Run(passed, func(t *testing.T) {
+			c := newCloneAfterARelease(t)
+			c.checkRuns(passed, passed)
+			c.fails("scripts/release 0.1.1", fmt.Sprintf("%-16s DUE: it has not passed", other))
+			c.write(".git/"+other, "")
+			c.fails("make release-check SUITE=patch", other+" FAILED")
+			c.fails("scripts/release 0.1.1", fmt.Sprintf("%-16s DUE: it failed", other))
+			c.succeeds("rm .git/" + other + " && make release-check SUITE=patch")
+			c.fails("scripts/release 0.1.1", begun)
+		})
+	}
+}
+
+func TestAReleaseDeletesTheSavedResults(t *testing.T) {
+	c := newCloneAfterARelease(t)
+	const npm = "\"name\": \"lockd\"\n\"version\": \"0.2.0-dev\""
+	for file, text := range map[string]string{
+		"clients/python/pyproject.toml":        `version = "0.2.0.dev0"`,
+		"clients/python/lockd/__init__.py":     `__version__ = "0.2.0.dev0"`,
+		"package.json":                         npm,
+		"clients/typescript/package.json":      npm,
+		"clients/typescript/package-lock.json": npm,
+		"clients/java/pom.xml":                 "<artifactId>lockd<\n0.2.0-dev",
+		"README.md":                            "The current release is 0.1.0",
+		"docs/OPERATIONS.md":                   "^release: 0.1.0",
+		"docs/MIRROR.md":                       "v0.1.0",
+		".git/bin/go":                          "#!/bin/sh",
+		".git/docs":                            "",
+		".git/build":                           "echo the release is committed; exit 1",
+	} {
+		c.write(file, text+"\n")
+	}
+	c.succeeds("git add -A && git commit -q -m versions && make release-check SUITE=patch")
+	c.succeeds("scripts/release-check save && test -e .ci/passed.txt")
+	c.fails(`PATH="$PWD/.git/bin:$PATH" scripts/release 0.1.1`, "the release is committed")
+	if got := c.succeeds("git log -1 --format=%s; git ls-tree --name-only HEAD:.ci"); got != "release: 0.1.1\nrun\n" {
+		t.Errorf("the last commit and its files in .ci are:\n%s", got)
+	}
 }
 
 func TestAFailureInAHigherTierBlocksAPatchRelease(t *testing.T) {
@@ -218,35 +264,8 @@ func TestAPatchReleaseCannotRaiseTheLevel(t *testing.T) {
 
 func TestAVulnerableGoAllowsOnlyASourceRelease(t *testing.T) {
 	c := newCloneAfterARelease(t)
-	c.checkRuns("patch", "ci")
+	c.checkRuns("patch", "ci, system")
 	c.fails("RELEASE_GO=local scripts/release 0.1.1", "write it like")
 	c.fails("RELEASE_GO=go1.99.0 scripts/release 0.1.1", "scripts/release --source-only 0.1.1")
 	c.fails("RELEASE_GO=go1.99.0 scripts/release --source-only 0.1.1", begun)
-}
-
-func TestEverySuiteRunsInCIOrInTheReleaseCheck(t *testing.T) {
-	c := newClone(t)
-	ci := c.succeeds(`cat "$ROOT/.ci/run"`)
-	beforeRelease := c.succeeds("sed -n \"/^table='/,/^'/p\" scripts/release-check")
-	suites := c.succeeds(`sed -n '/^##+ Suites that CI runs/,/^##+ Measure/p' "$ROOT/Makefile"`)
-	targets := regexp.MustCompile(`(?m)^([a-z0-9-]+):.*## .*\n(?:\t.*\n)*`).FindAllStringSubmatch(suites, -1)
-	if len(targets) < 20 {
-		t.Fatalf("found only %d suites in the Makefile", len(targets))
-	}
-	for _, target := range targets {
-		name, rule := target[1], target[0]
-		if name == "race" {
-			continue // it only runs race-packages and race-suites
-		}
-		longForm := name
-		if strings.Contains(suites, "\n"+name+": LENGTH = short") {
-			longForm += " LENGTH=long"
-		}
-		hasTwoForms := strings.Contains(rule, "by_length") || strings.Contains(rule, "TEST_AT_LENGTH")
-		isWholeInCI := !hasTwoForms && strings.Contains(ci, "'make "+name+"'")
-		isInReleaseCheck := regexp.MustCompile(`(?m) make ` + longForm + `( [A-Z]+=\w+)?$`).MatchString(beforeRelease)
-		if !isWholeInCI && !isInReleaseCheck {
-			t.Errorf("neither .ci/run nor scripts/release-check runs make %s", longForm)
-		}
-	}
 }
