@@ -8,7 +8,7 @@ type Order string
 const (
 	// ByContention puts the names with the most waiting requests first, then the oldest holds.
 	ByContention Order = "contended"
-	// ByAge puts the oldest holds first.
+	// ByAge puts the oldest holds first. A pool is as old as its oldest hold, and a blocked name has no age.
 	ByAge Order = "oldest"
 	// ByWait puts the names with the oldest waiting requests first.
 	ByWait Order = "waiting"
@@ -51,7 +51,7 @@ type NamedTrackRecord struct {
 // Summary is one name in an Overview.
 type Summary struct {
 	Name
-	// Holder is the first of HolderCount holds.
+	// Holder is the first of HolderCount holds. A blocked slot comes after those that are held.
 	Holder      *Hold `json:"holder,omitzero"`
 	HolderCount int   `json:"holder_count"`
 	// Limit is the lowest of the holders' limits. It is absent if none has one.

@@ -55,6 +55,42 @@ func TestAnOverviewSearchesAndSorts(t *testing.T) {
 	})
 }
 
+func TestOldestFirstFindsAHungJobAndPutsBlockedNamesLast(t *testing.T) {
+	withClosed(t, func(t *testing.T, h *harness) {
+		ci := h.user("ci", "break *")
+		ci.post("/v1/resources/set", `{"ref":"jobs/hung","expect":"26h"}`).is(200)
+		ci.post("/v1/resources/set", `{"ref":"done/backup","expect":"26h"}`).is(200)
+		for _, job := range []struct {
+			ref, fields string
+			hasEnded    bool
+		}{
+			{"blocked", `,"min_hold":"12h"`, true},
+			{"done/backup", `,"min_hold":"12h"`, true},
+			{"slots", `,"min_hold":"12h","limit":2`, true},
+			{"jobs/hung", "", false},
+			{"deploy", "", false},
+			{"slots", `,"limit":2`, false},
+			{"zebra", "", false},
+		} {
+			ci.acquire(fmt.Sprintf(`"run_id":"run","ttl":"1h","ref":%q%s`, job.ref, job.fields)).is(200)
+			if job.hasEnded {
+				ci.post("/v1/locks/release", fmt.Sprintf(`{"run_id":"run","ref":%q}`, job.ref)).is(200)
+			}
+			time.Sleep(time.Second)
+		}
+		const rest = " deploy:1:0:0 slots:2:0:0 zebra:1:0:0 blocked:1:0:0 "
+		for query, want := range map[string]string{
+			"order=oldest&pools=true": "6 jobs:0:0:0" + rest + "done:0:0:0",
+			"pools=true":              "6 jobs:0:0:0" + rest + "done:0:0:0",
+			"order=oldest":            "6 jobs/hung:1:0:0" + rest + "done/backup:1:0:0",
+		} {
+			if got := ci.overview(query); got != want {
+				t.Errorf("%s: %s, want %s", query, got, want)
+			}
+		}
+	})
+}
+
 // trees returns the tree locks that an overview reports above the query, and above each name.
 func (h *harness) trees(query string) string {
 	var page api.Overview

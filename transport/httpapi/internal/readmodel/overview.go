@@ -35,6 +35,8 @@ type overviewRow struct {
 	below        int
 	pool         gate.UseCounts
 	hasResources bool
+	// oldestInPool is the oldest hold of a run on the names that were merged into the row, or nil.
+	oldestInPool *gate.Hold
 	treesAbove
 }
 
@@ -59,7 +61,11 @@ func (t *tableReader) overview(q *OverviewQuery) *api.Overview {
 	queues, attention := make(map[gate.Name][]*gate.Request), make(map[uint64]*gate.Hold)
 	search := gate.Search{Prefix: q.Prefix, Most: maxSummarized, Matches: matcher(q.Search)}
 	search.Waits = func(n gate.Name, r *gate.Request) { queues[n] = append(queues[n], r) }
+	oldestShared := make(map[gate.Name]*gate.Hold)
 	search.Holds = func(h *gate.Hold) {
+		if h.Mode == gate.Shared {
+			oldestShared[h.Name] = olderHold(oldestShared[h.Name], h)
+		}
 		if h.NeedsAttention() && search.Matches(h.Name, h.Owner(), h.Client, h.Reason) {
 			attention[h.Token] = h
 		}
@@ -71,6 +77,9 @@ func (t *tableReader) overview(q *OverviewQuery) *api.Overview {
 		found = append(slices.DeleteFunc(found, func(x *gate.Summary) bool {
 			return strings.HasPrefix(x.Name.Text, q.Search)
 		}), named...)
+	}
+	for _, x := range found { // a blocked slot must not hide a job that is running
+		x.Holder = cmp.Or(olderHold(x.Holder, oldestShared[x.Name]), x.Holder)
 	}
 	found = append(found, t.treeSummaries(t.unreadableAncestors(q.Prefix), search)...)
 	search.Holds = func(*gate.Hold) {}
@@ -236,10 +245,24 @@ func compareRows(a, b *overviewRow, order api.Order) int {
 }
 
 func (r *overviewRow) heldSince() gate.Wall {
-	if r.Holder == nil {
-		return math.MaxInt64
+	if oldest := olderHold(r.Holder, r.oldestInPool); oldest != nil {
+		return oldest.At
 	}
-	return r.Holder.At
+	return math.MaxInt64
+}
+
+// olderHold returns the hold that was granted first, or nil. It ignores nil, and a hold that has ended and only
+// keeps its name blocked.
+func olderHold(a, b *gate.Hold) (older *gate.Hold) {
+	for _, h := range [...]*gate.Hold{a, b} {
+		if h == nil || h.Run == "" {
+			continue
+		}
+		if older == nil || h.Token < older.Token {
+			older = h
+		}
+	}
+	return older
 }
 
 func (r *overviewRow) firstRequest() uint64 {

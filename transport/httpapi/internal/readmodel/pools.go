@@ -27,6 +27,7 @@ func (t *tableReader) withPoolsMerged(rows []overviewRow) []overviewRow {
 			use, _ := t.view.UseOf(row.Name)
 			pools[group].pool[use]++
 		}
+		pools[group].oldestInPool = olderHold(pools[group].oldestInPool, row.Holder)
 		pools[group].queue = append(pools[group].queue, row.queue...)
 		return true
 	})
