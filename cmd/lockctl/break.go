@@ -25,7 +25,10 @@ func (a *app) breakCommand() *cli.Command {
 		Description: `It shows who holds NAME and then breaks this hold, never a later one: either --token names
 it, or you confirm by typing NAME on the terminal. "lockctl run" notices and stops its command, but
 other holders may continue. So make sure that the holder is dead, or that the resource checks
-tokens. The reason is kept in "lockctl history". It also lifts a block left by --min-hold.
+tokens. The job is told who broke its lock and why, and "lockctl history" keeps both.
+
+It also unblocks a name that --min-hold has left blocked. Breaking a running job cancels its
+--min-hold, so the job can run again. To prevent that, stop the job on its host instead.
 
 With --request it takes a waiting request out of the queue instead. "lockctl why" shows the
 numbers. The waiter is told the reason and does not queue again: its lockctl exits with 75.
@@ -78,8 +81,9 @@ func (a *app) breakHold(ctx context.Context, c *cli.Context, cluster *client.Cli
 	}
 	if len(n.Holders) == 0 && len(n.CoveredBy) > 0 {
 		h := n.CoveredBy[0]
-		return exit.With(exit.Refused, fmt.Errorf("no run holds %s itself, so there is nothing to break. %s",
-			render.Name(n.Name), render.Conflict(render.TreeAbove(n.Name, h.Ref), []api.Hold{h.Hold})))
+		return exit.With(exit.Refused, fmt.Errorf("no run holds %s itself, so there is nothing to break. %s%s",
+			render.Name(n.Name), render.Conflict(render.TreeAbove(n.Name, h.Ref), []api.Hold{h.Hold}),
+			advice.Indented(advice.Remedies(ctx, cluster, n.CoveredBy))))
 	}
 	if len(n.Holders) == 0 {
 		return exit.With(exit.Refused, fmt.Errorf("no run holds %s itself, so there is nothing to break; \"lockctl why %s%s\" shows what is in the way",
@@ -90,10 +94,18 @@ func (a *app) breakHold(ctx context.Context, c *cli.Context, cluster *client.Cli
 	}
 	token := c.Uint64("token")
 	if !c.IsSet("token") {
+		token = n.Holders[0].Token
+	}
+	for _, h := range render.Shown(n.Holders) {
+		isMeant := h.Token == token || !c.IsSet("token")
+		if isMeant && advice.RunsAtMostOnce(h) {
+			a.out.Say("%s", advice.BreakCancelsMinHold(h))
+		}
+	}
+	if !c.IsSet("token") {
 		if err := a.confirmBreak(ctx, n, reasonOf(c)); err != nil {
 			return err
 		}
-		token = n.Holders[0].Token
 	}
 	return a.sendBreak(ctx, c, cluster, n, api.LockBreak{Token: token})
 }
@@ -109,6 +121,9 @@ func (a *app) confirmBreak(ctx context.Context, n *locks.Entry, reason string) e
 			text += "\n  " + advice.BreakCommand(n, h, reason)
 		}
 		return exit.Usagef("%s", text)
+	}
+	if n.Holders[0].RunID == "" {
+		return a.line.Confirm(ctx, n.Name, "unblock it", "it stays blocked")
 	}
 	return a.line.Confirm(ctx, n.Name, "break it", "nothing was broken")
 }
@@ -144,6 +159,9 @@ func (a *app) sendBreak(
 	}
 	t := &render.Table{Columns: []string{"RESULT", "NAME", "RUN", "TOKEN"}}
 	t.Add(got.Result, n.Name, render.Run(got.RunID), render.Token(got.Token))
+	if slices.ContainsFunc(n.Holders, func(h api.Hold) bool { return h.Token == ask.Token && h.RunID == "" }) {
+		t.Reword("RESULT", "unblocked")
+	}
 	return a.out.Print(got, t)
 }
 

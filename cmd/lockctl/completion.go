@@ -144,11 +144,18 @@ func completeNames(k locks.Kind) candidates {
 		for _, n := range names {
 			about := "waited for"
 			if len(n.Holders) > 0 {
-				about = strings.TrimSuffix("held by "+render.Run(n.Holders[0].RunID)+": "+n.Holders[0].Reason, ": ")
+				about = strings.TrimSuffix(heldBy(n.Holders[0])+": "+n.Holders[0].Reason, ": ")
 			}
 			c.offer(n.Name, about)
 		}
 	}
+}
+
+func heldBy(h api.Hold) string {
+	if h.RunID == "" {
+		return render.BlockedInBrief(h)
+	}
+	return "held by " + h.RunID
 }
 
 // completeKind completes keys after --key, and references without it.
@@ -193,7 +200,7 @@ func completeTokens(ctx context.Context, c *completion) {
 		return
 	}
 	for _, h := range n.Holders {
-		c.offer(fmt.Sprint(h.Token), "held by "+render.Run(h.RunID))
+		c.offer(fmt.Sprint(h.Token), heldBy(h))
 	}
 }
 

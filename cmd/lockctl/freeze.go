@@ -151,12 +151,12 @@ func (a *app) drain(ctx context.Context, r *request, f api.Freeze, deadline time
 			return nil
 		case !time.Now().Before(deadline):
 			return exit.With(exit.Occupied,
-				fmt.Errorf("--wait timed out, and %s\n%s", advice.StillRunning(work), stays))
+				fmt.Errorf("--wait timed out, and %s\n%s", advice.WaitsForWork(ctx, r.cluster, work), stays))
 		}
 		tokens := render.JoinFunc(work.Running, " ", func(h api.NamedHold) string { return render.Token(h.Token) })
 		if situation := fmt.Sprint(work.RunningCount, ": ", tokens); situation != last {
 			last = situation
-			a.out.Say("waiting, because %s", advice.StillRunning(work))
+			a.out.Say("waiting, because %s", advice.WaitsForWork(ctx, r.cluster, work))
 		}
 	}
 }

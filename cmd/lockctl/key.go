@@ -9,11 +9,13 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"lockd/api"
+	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/lockenv"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
+	"lockd/cmd/lockctl/internal/why"
 )
 
 func (a *app) keyAcquire() *cli.Command {
@@ -37,7 +39,9 @@ func (a *app) keyAcquire() *cli.Command {
 			if _, err := a.avoidOuterLocks(ctx, r, run, locks.Key); err != nil {
 				return err
 			}
+			stopNotices := a.notifyAtTerminal(ctx, r, run)
 			got, err := a.sendKeyAcquire(ctx, r, keyRequest(r.Context, r.args[0]))
+			stopNotices()
 			if err != nil {
 				return advice.MayBeHeld(err, "key", "release", r.args[0], "--run-id", run)
 			}
@@ -105,6 +109,20 @@ func (a *app) holdingRun(c *cli.Context) (string, error) {
 			c.Command.HelpName, render.Pasteable(run))
 	}
 	return run, nil
+}
+
+// notifyAtTerminal tells a person what run waits for, until stop is called. Scripts wait in silence.
+func (a *app) notifyAtTerminal(ctx context.Context, r *request, run string) (stop func()) {
+	if r.Duration("wait") == 0 || a.out.ErrScreen.Width == 0 {
+		return func() {}
+	}
+	return why.Notify(ctx, a.out.Say, func(ctx context.Context) (text, situation string) {
+		own, err := r.cluster.RunGet(ctx, run, client.Most(1))
+		if err != nil || own.Request == nil {
+			return "", ""
+		}
+		return why.QueueNotice(ctx, r.cluster, own.Request, render.Name(render.Requested(own.Request, ", ")), "")
+	})
 }
 
 // checkAcquire is checkAcquireFlags, and also checks that a request which may wait has a session, so that its

@@ -53,15 +53,6 @@ func (a *app) lift(ctx context.Context, r *request, k locks.Kind) (err error) {
 	return errors.Join(a.out.Print(done, t), err)
 }
 
-// isAtWork reports whether a job runs under the hold. Those of Terraform and FleetLock have no session.
-func isAtWork(h api.Hold) bool {
-	isOfAdapter := h.Client.Name == "terraform" || h.Client.Name == "fleetlock"
-	if isOfAdapter && !h.Kept {
-		return true
-	}
-	return h.Session != ""
-}
-
 // findLiftable returns the one persistent hold on name that --user, --run-id and --token describe.
 func findLiftable(ctx context.Context, r *request, k locks.Kind, name string) (api.Hold, error) {
 	n, err := k.Get(ctx, r.cluster, name)
@@ -73,7 +64,7 @@ func findLiftable(ctx context.Context, r *request, k locks.Kind, name string) (a
 		isNamed := h.RunID == cmp.Or(r.String("run-id"), h.RunID) && h.Token == cmp.Or(r.Uint64("token"), h.Token)
 		return h.RunID == "" || !isNamed || cmp.Or(h.User, api.UserNobody) != user
 	})
-	persistent := slices.DeleteFunc(slices.Clone(ofUser), isAtWork)
+	persistent := slices.DeleteFunc(slices.Clone(ofUser), locks.IsAtWork)
 	why := "no run holds it"
 	switch {
 	case len(persistent) == 1:

@@ -63,7 +63,9 @@ func (a *app) acquireLocks(ctx context.Context, r *request) error {
 		return err
 	}
 	ask = ask.Selecting(ask.Where)
+	stopNotices := a.notifyAtTerminal(ctx, r, ask.RunID)
 	got, err := a.sendAcquire(ctx, r, ask, r.String("run-id") == "")
+	stopNotices()
 	if err != nil {
 		return advice.MayHoldReferences(err, ask, !r.IsSet("run-id"), "lock", "release")
 	}

@@ -44,6 +44,9 @@ that the lock protects. With --limit or --key, LOCKD_SLOT has a number from 0 th
 holder has. LOCKD_OUTER_RUNS and LOCKD_OUTER_FENCES tell a nested lockctl what is held around it.
 A nested run inherits --through, and passes a freeze above the running job.
 
+Your shell handles >, | and && outside the lock, even if CMD is skipped. Put them inside it with
+sh -c '...', or in a script.
+
 With --any N the references are a pool. lockctl locks N of them, and LOCKD_REF has only
 those. With --where or --select the pool is the resources below REF ("lockctl resource"). CMD
 finds their labels in variables such as LOCKD_LABEL_SERIAL. "lockctl freeze" takes a reference
@@ -54,7 +57,11 @@ LOCKD_PREVIOUS_FAILURE. With --keep-on-failure the lock stays held instead, unti
 with the same --run-id succeeds, a person releases it, or it expires.
 
 CMD succeeds if it exits with 0 and was not cancelled. With --until-success, only a success
-blocks the name for --min-hold, so CMD must be safe to repeat.
+blocks the name for --min-hold, so CMD must be safe to repeat. With -E 0, a job that is skipped
+prints nothing, unless stderr is a terminal.
+
+If the cluster cannot be reached, or a node has no room for another session, lockctl exits with
+69 and does not start CMD. "lockctl --help" lists all exit codes.
 
 If the lock is lost, CMD and everything it started, on Linux even daemons, get TERM and then
 KILL, and lockctl exits with 79. If the lease cannot be renewed, they have ended before another
@@ -86,7 +93,7 @@ give an interactive program a --ttl of twice as long as you may be away.
 
   lockctl run --ttl 2m prod/db -- ./migrate.sh
   lockctl run --ttl 2m -n --reason nightly jobs/backup -- backup --full || exit
-  lockctl run --ttl 2m -n -E 0 --min-hold 5m jobs/report -- ./report.sh  # from cron, everywhere
+  lockctl run --ttl 2m -n -E 0 --min-hold 12h --until-success jobs/backup -- sh -c 'dump >db.sql'
   lockctl run --ttl 2m --keep-on-failure 4h prod/db -- ./migrate.sh
   lockctl run --ttl 2m --through prod --reason INC-7 prod/shop -- ./hotfix.sh
   lockctl run --limit 3 build-slots -- make all

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"time"
 
@@ -34,12 +35,29 @@ func namesTable(names []*locks.Entry) *render.Table {
 			t.Add(n.Kind, n.Name, 0, n.WaiterCount, "", "", "", "", "", "", "", "")
 			continue
 		}
-		h := n.Holders[0]
-		t.Add(n.Kind, n.Name, n.HolderCount, n.WaiterCount, render.Run(h.RunID), render.Span(h.HeldMS),
-			render.Client(h.Client), h.Reason, h.User,
-			render.Limit(n.Limit), render.Time(h.EndsAt), render.OptionalSpan(h.LastHeardMS))
+		t.Add(nameCells(n, n.Holders[0], n.HolderCount)...)
+		// A blocked slot is no holder for people, and must not hide a job that is running.
+		held := slices.DeleteFunc(slices.Clone(n.Holders), func(h api.Hold) bool { return h.RunID == "" })
+		if blocked := len(n.Holders) - len(held); blocked > 0 {
+			shown := n.Holders[0]
+			if len(held) > 0 {
+				shown = held[0]
+			}
+			for i, cell := range nameCells(n, shown, n.HolderCount-blocked) {
+				t.Reword(t.Columns[i], cell)
+			}
+			t.RewordIfBlocked(shown)
+		}
 	}
 	return t
+}
+
+// nameCells returns the row of namesTable for a name with count holders, one of which is h.
+func nameCells(n *locks.Entry, h api.Hold, count int) []any {
+	return []any{
+		n.Kind, n.Name, count, n.WaiterCount, render.Run(h.RunID), render.Span(h.HeldMS), render.Client(h.Client),
+		h.Reason, h.User, render.Limit(n.Limit), render.Time(h.EndsAt), render.OptionalSpan(h.LastHeardMS),
+	}
 }
 
 func keyAcquiredTable(got *api.KeyAcquired) *render.Table {

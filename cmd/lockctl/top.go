@@ -133,6 +133,9 @@ func topTable(o *api.Overview) *render.Table {
 			run += fmt.Sprintf(" +%d", n.HolderCount-1)
 		}
 		t.Add(name, k, n.WaiterCount+n.WaitingBelow, longest, run, held, render.Client(h.Client), h.Reason)
+		if n.Holder != nil {
+			t.RewordIfBlocked(*h)
+		}
 	}
 	return t
 }
@@ -251,5 +254,5 @@ func (a *app) drawTop(s *topScreen, on render.Screen, height int) (lines []strin
 		}
 		lines = append(lines, before+strings.TrimSpace(rows[i]))
 	}
-	return append(lines, "", fmt.Sprintf("Names in use: %d   Up, Down: choose   Enter: why   q: quit", s.Overview.Total))
+	return append(lines, "", fmt.Sprintf("Names: %d   Up, Down: choose   Enter: why   q: quit", s.Overview.Total))
 }

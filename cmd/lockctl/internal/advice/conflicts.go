@@ -40,7 +40,35 @@ func Occupied(ctx context.Context, cluster *client.Client, err error, tree bool)
 	if len(p.Conflicts) > 0 && len(p.Conflicts[0].Holders) == 0 {
 		text += queueHint(ctx, cluster, p.Conflicts[0].Ref)
 	}
-	return &explainedError{err, string(p.Code) + ": " + text + hotfixHint(p.Conflicts)}
+	return &explainedError{err, string(p.Code) + ": " + text + hotfixHint(p.Conflicts) + remedyText(ctx, cluster, p, tree)}
+}
+
+// remedyText says, in new lines, how to remove what p lists as being in the way.
+func remedyText(ctx context.Context, cluster *client.Client, p *api.Problem, tree bool) string {
+	var holds []api.NamedHold
+	var freezes []api.Freeze
+	for _, h := range p.Holders {
+		holds = append(holds, locks.Key.Named(p.Key, h))
+	}
+	for _, c := range p.Conflicts {
+		freezes = append(freezes, c.Freezes...)
+		for _, h := range c.Holders {
+			mayBeElsewhere := tree || h.Scope == api.Tree // an older node leaves out the hold's own reference
+			if !h.Freeze && (h.Ref != "" || !mayBeElsewhere) {
+				holds = append(holds, locks.Reference.Named(cmp.Or(h.Ref, c.Ref), h))
+			}
+		}
+	}
+	lines := append(UnfreezeRemedies(freezes), Remedies(ctx, cluster, holds)...)
+	const why = "to see who is ahead, and how to go first: lockctl why "
+	switch {
+	case len(lines) > 0:
+	case p.Key != "":
+		lines = []string{why + locks.Key.Flag() + render.Pasteable(p.Key)}
+	case len(p.Conflicts) > 0:
+		lines = []string{why + render.Pasteable(p.Conflicts[0].Ref)}
+	}
+	return render.JoinFunc(lines, "", func(line string) string { return "\n" + strings.ToUpper(line[:1]) + line[1:] })
 }
 
 // queueHint explains, on a new line, why a name has a queue although it looks free.
@@ -111,6 +139,11 @@ func whyKept(ctx context.Context, cluster *client.Client, run string, give api.L
 	if err != nil {
 		state = &api.LockState{Ref: locks.Clean(give.Ref)}
 	}
+	if give.Token != 0 {
+		if e, found := locks.Reference.Break(ctx, cluster, state.Ref, give.Token); found {
+			return "it was " + render.Taken(e)
+		}
+	}
 	switch {
 	case !slices.Contains(p.Refs, state.Ref):
 		return "a run releases everything that you name or nothing, so " + run + " still has it"
@@ -119,7 +152,8 @@ func whyKept(ctx context.Context, cluster *client.Client, run string, give api.L
 	case slices.ContainsFunc(state.Holders, func(h api.Hold) bool { return h.RunID == run }) && give.Token != 0:
 		return fmt.Sprintf("run %s holds it with a token other than %d", run, give.Token)
 	case len(state.Holders) > 0 && state.Holders[0].RunID == "":
-		return render.Conflict("it", state.Holders)
+		lines := unblockLines(ctx, cluster, locks.Reference.Named(state.Ref, state.Holders[0]))
+		return render.Conflict("it", state.Holders) + Indented(lines)
 	case len(state.Holders) > 0 && state.Holders[0].Session == "" && isOfAnotherUser(ctx, cluster, state.Holders[0]):
 		h := state.Holders[0]
 		return fmt.Sprintf("run %s belongs to user %s. With break permission, this releases it: %s",

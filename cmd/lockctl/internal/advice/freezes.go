@@ -119,6 +119,11 @@ func StillRunning(work *api.Work) string {
 	return "no jobs are running in " + render.Name(work.Ref)
 }
 
+// WaitsForWork is StillRunning for a person who waits until those jobs have finished.
+func WaitsForWork(ctx context.Context, cluster *client.Client, work *api.Work) string {
+	return StillRunning(work) + Indented(Remedies(ctx, cluster, work.Running))
+}
+
 // StillHeld lists the persistent holds of work, after a newline. It is empty if there are none.
 func StillHeld(work *api.Work) string {
 	if work.PersistentCount == 0 {
@@ -138,7 +143,8 @@ func StillBlocked(ctx context.Context, cluster *client.Client, ref string) (text
 	if err != nil {
 		return "", false, err
 	}
-	lines := freezeLines(list.Freezes) + holdLines(work.Persistent, work.PersistentCount)
+	lines := freezeLines(list.Freezes) + holdLines(work.Persistent, work.PersistentCount) +
+		Indented(Remedies(ctx, cluster, work.Persistent))
 	if Restored(ctx, cluster) != nil {
 		lines += "\n  the cluster is restored and not yet thawed\n    sudo lockctl thaw"
 	}

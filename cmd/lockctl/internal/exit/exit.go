@@ -38,8 +38,9 @@ func List() string {
 	return `  0      done
   1      refused: not held, a deadlock, a lower limit; for "check" a warning
   64     wrong flags or arguments
-  69     no node answers, or the cluster has no quorum, or is restored and not yet thawed
-  75     occupied or frozen, even after --wait; superseded; or taken out of the queue
+  69     no node answers, or the cluster has no quorum, or is restored and not yet thawed;
+         or it is overloaded, as when a node has no room for another session
+  75     occupied, blocked or frozen, even after --wait; superseded; or taken out of the queue
   77     access denied
   79     the lock was lost while CMD ran, or a fence has seen a higher token
   124    --max-hold expired

@@ -99,7 +99,7 @@ func (env Env) CheckNotLost(ctx context.Context, cluster *client.Client) error {
 		}
 		for _, e := range history.Endings {
 			if e.End != api.WasReleased && e.End != api.WasReplaced && slices.Contains(tokens, fmt.Sprint(e.Token)) {
-				return exit.With(exit.Lost, fmt.Errorf("%s is lost: %s", render.Name(ref), e.End))
+				return exit.With(exit.Lost, fmt.Errorf("%s is lost: %s", render.Name(ref), render.Taken(e)))
 			}
 		}
 	}

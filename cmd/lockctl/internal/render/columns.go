@@ -144,9 +144,12 @@ func HoldsTable(names ...*locks.Entry) *Table {
 
 func (t *Table) addHold(name, state string, h api.Hold) {
 	if h.RunID == "" && state == "holds" {
-		state = "closed"
+		t.Add(holdCells(name, "closed", &h, nil)...)
+		t.Reword("STATE", "blocked")
+	} else {
+		t.Add(holdCells(name, state, &h, nil)...)
 	}
-	t.Add(holdCells(name, state, &h, nil)...)
+	t.RewordIfBlocked(h)
 }
 
 // NameTable is HoldsTable for one name, with the tree locks and the freezes that cover it.

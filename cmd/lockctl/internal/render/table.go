@@ -15,6 +15,13 @@ import (
 type Table struct {
 	Columns []string
 	Rows    [][]string
+	// reworded has the cells that people see in place of those in Rows.
+	reworded map[cellAt]string
+}
+
+type cellAt struct {
+	row    int
+	header string
 }
 
 // Add appends a row. An empty cell becomes "-", so that awk counts the same fields in
@@ -22,9 +29,21 @@ type Table struct {
 func (t *Table) Add(cells ...any) {
 	row := make([]string, len(cells))
 	for i, c := range cells {
-		row[i] = cmp.Or(strings.ReplaceAll(fmt.Sprint(c), "\t", "?"), "-") // a tab would make a column more
+		row[i] = cellText(c)
 	}
 	t.Rows = append(t.Rows, row)
+}
+
+func cellText(value any) string {
+	return cmp.Or(strings.ReplaceAll(fmt.Sprint(value), "\t", "?"), "-") // a tab would make a column more
+}
+
+// Reword shows people another value in a cell of the last row, if t has that column. "-o plain" stays the same.
+func (t *Table) Reword(header string, value any) {
+	if t.reworded == nil {
+		t.reworded = make(map[cellAt]string)
+	}
+	t.reworded[cellAt{len(t.Rows) - 1, header}] = cellText(value)
 }
 
 // AddBuildNumbers appends a column with the build number of each row, if any has one. Scripts that use no build
@@ -48,13 +67,17 @@ func (t *Table) AddBuildNumbers(numberOf func(row int) uint64) {
 func (t *Table) readable() *Table {
 	readable := &Table{Rows: make([][]string, len(t.Rows))}
 	for i, header := range t.Columns {
-		hasValue := func(cells []string) bool { return cells[i] != "-" }
-		if i > 0 && columnOf(header).optional && !slices.ContainsFunc(t.Rows, hasValue) {
+		cells := make([]string, len(t.Rows))
+		for j, row := range t.Rows {
+			cells[j] = cmp.Or(t.reworded[cellAt{j, header}], row[i])
+		}
+		hasValue := func(cell string) bool { return cell != "-" }
+		if i > 0 && columnOf(header).optional && !slices.ContainsFunc(cells, hasValue) {
 			continue
 		}
 		readable.Columns = append(readable.Columns, header)
-		for j, cells := range t.Rows {
-			readable.Rows[j] = append(readable.Rows[j], Name(cells[i]))
+		for j, cell := range cells {
+			readable.Rows[j] = append(readable.Rows[j], Name(cell))
 		}
 	}
 	return readable
@@ -111,7 +134,7 @@ var Colours = map[string]string{
 	"free": Green, "acquired": Green, "alive": Green, "ok": Green, "warning": Yellow, "unknown": Yellow, "critical": Red,
 	"overdue": Red, "failing": Red, "overdue,failing": Red,
 	"joining": Yellow, "leaving": Yellow, "waits": Yellow, "queued": Yellow, "covers": Yellow, "delayed": Yellow,
-	"moved": Yellow, "replaced": Yellow, "in_use": Yellow, "out_of_service": Red,
+	"moved": Yellow, "replaced": Yellow, "in_use": Yellow, "blocked": Yellow, "out_of_service": Red,
 	"expired": Red, "broken": Red, "gone": Red, "session_expired": Red, "frozen": Yellow, "unfrozen": Green,
 }
 

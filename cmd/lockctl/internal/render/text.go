@@ -49,7 +49,7 @@ func OptionalClient(c *api.Client, otherwise string) string {
 	return Client(*c)
 }
 
-// Run names the holder. A closed name belongs to no run.
+// Run names the holder in a table. Call RewordIfBlocked after a row whose hold may have ended.
 func Run(run string) string { return cmp.Or(run, "(closed)") }
 
 // Mode returns the mode of a hold, with its scope if it has one.
@@ -59,9 +59,6 @@ func Mode(h api.Hold) string {
 	}
 	return string(h.Mode) + "/" + string(h.Scope)
 }
-
-// Closed says for how long a hold that has ended keeps its name closed.
-func Closed(h api.Hold) string { return words.Blocked(&h) }
 
 // Limit is empty unless limit allows other holders.
 func Limit(limit uint32) string {

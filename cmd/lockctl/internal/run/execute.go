@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -47,6 +48,8 @@ type execution struct {
 	isUnreleased bool
 	// isNested says that the acquire names an outer run.
 	isNested bool
+	// explaining waits for the message about a loss that CMD outlives.
+	explaining sync.WaitGroup
 }
 
 // Execute takes the lock, runs CMD and releases the lock. The error has lockctl's exit code, which is
@@ -71,8 +74,10 @@ func Execute(ctx context.Context, host Host, o *Options) error {
 	}
 	code := exit.Code(ctx, err)
 	x.status.finish(code, advice.Explain(err))
-	if code == exit.OK && !x.Verbose {
-		err = nil // as in sayWaiting
+	if code == exit.OK && err != nil { // only -E 0 gives an error this code
+		x.sayWaiting("%s\nThe job was skipped, and exits with 0 because of -E 0. "+
+			"To run it, repeat this command when nothing is in the way", advice.Explain(err))
+		err = nil
 	}
 	return errors.Join(err, x.status.write())
 }
@@ -197,6 +202,7 @@ func (x *execution) runLocked(ctx context.Context, process *supervise.Process) e
 	why := x.awaitEnd(process)
 	survivors := x.stop(process, why)
 	process.Dismiss()
+	x.explaining.Wait()
 	if survivors != "" || why == lockLost {
 		x.giveUp(ctx)
 	}
@@ -300,7 +306,7 @@ func (x *execution) processConfig() supervise.Config {
 	variables = append(variables, x.Env.LabelVariables(labels, x.Where != nil)...)
 	config := supervise.Config{
 		Path: x.Path, Args: x.Command, Env: x.Env.With(variables), Caller: x.parent,
-		Policy: x.Policy, Say: x.Out.Say, Holds: "the lock", Verbose: x.Verbose || x.Out.ErrScreen.Width > 0,
+		Policy: x.Policy, Say: x.Out.Say, Holds: "the lock", Verbose: x.isVerbose(),
 	}
 	if !x.ContinueWhenLost {
 		config.TimeLeft = func() time.Duration { return x.guard.Lease() - joblease.KillMargin(x.TTL) }
@@ -347,7 +353,8 @@ func (x *execution) awaitEnd(process *supervise.Process) endReason {
 			if !x.ContinueWhenLost {
 				return lockLost
 			}
-			x.sayLoss("the lock was lost, but "+x.Command[0]+" continues", x.guard.Err(), "")
+			// The explanation asks the cluster, which must not delay --max-hold.
+			x.explaining.Go(func() { x.sayLoss("the lock was lost, but "+x.Command[0]+" continues", x.guard.Err(), "") })
 			lost = nil
 		}
 	}

@@ -1,6 +1,8 @@
 package run
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -9,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/render"
 	"lockd/internal/joblease"
@@ -55,7 +58,7 @@ func (x *execution) whyLost(cause error) (because, remedy string) {
 	case errors.Is(cause, joblease.ErrPaused): // the cluster may have noticed first, and ended the session
 		return "this process was paused or got no processor time, and could not renew it", fmt.Sprintf(remedy, "pause")
 	case errors.Is(cause, client.ErrTaken):
-		return "the hold was released, broken or moved", ""
+		return x.whyTaken(), ""
 	case errors.Is(cause, client.ErrSessionEnded):
 		return "the cluster has ended the session", ""
 	case !errors.Is(cause, client.ErrLeaseExpired):
@@ -65,6 +68,13 @@ func (x *execution) whyLost(cause error) (because, remedy string) {
 	}
 	return fmt.Sprintf("the cluster did not respond for %v", (x.TTL - x.margin()).Round(100*time.Millisecond)),
 		fmt.Sprintf(remedy, "outage")
+}
+
+// whyTaken asks the cluster who has taken the lock away. Do not call it while CMD has yet to be stopped.
+func (x *execution) whyTaken() string {
+	names, tokens := x.grants()
+	return cmp.Or(advice.WhyTaken(context.Background(), x.cluster, x.Kind, names, tokens),
+		"the hold was released, broken or moved")
 }
 
 // ttlText returns ttl as users write it.

@@ -61,7 +61,8 @@ func (k *Keeper) Keep(ctx context.Context, first *api.SessionKept, sent time.Tim
 		switch isLate := elapsed(sent, time.Now()) >= ttl; {
 		case err == nil:
 			if kept.Lost > lost {
-				k.Out.Say("session %s has lost a lock: it was broken, or taken over", k.Session)
+				k.Out.Say("session %s has lost a lock: it was broken, or taken over. "+
+					"\"lockctl losses\" shows who broke a lock, and why", k.Session)
 			}
 			sent, lost, isOverdue = now, kept.Lost, false
 		case closed != nil: // its outcome counts

@@ -45,7 +45,7 @@ func (x *execution) acquire(ctx context.Context) (*client.Guard, error) {
 	case errors.Is(err, client.ErrInvalidRequest) && ok:
 		return nil, exit.Usagef("%s", advice.RefusalText(err))
 	case ok && exit.Code(ctx, err) == exit.Refused: // 1 could be CMD's exit code
-		return nil, exit.With(exit.Failed, err)
+		return nil, exit.With(exit.Failed, errors.New(advice.RefusalText(err)))
 	case errors.As(context.Cause(ctx), new(exit.Interrupted)):
 		return nil, context.Cause(ctx) // the end of the session withdraws the request
 	case errors.Is(err, client.ErrLeaseExpired), errors.Is(err, joblease.ErrPaused): // only --latest gives up
@@ -107,10 +107,16 @@ func (x *execution) lockNames(ctx context.Context, options []client.Option) (*cl
 	return x.cluster.LockAll(ctx, refs, options...)
 }
 
-// sayWaiting says nothing with -E 0, because cron would send a mail from each machine that came
-// second.
+// isQuiet reports whether a job that waits or is skipped must print nothing. With -E 0, cron would send a mail
+// from each machine that came second. A person at a terminal must learn that nothing has run.
+func (x *execution) isQuiet() bool {
+	return x.ExitCodeIfOccupied == exit.OK && !x.isVerbose()
+}
+
+func (x *execution) isVerbose() bool { return x.Verbose || x.Out.ErrScreen.Width > 0 }
+
 func (x *execution) sayWaiting(format string, args ...any) {
-	if x.ExitCodeIfOccupied != exit.OK || x.Verbose {
+	if !x.isQuiet() {
 		x.Out.Say(format, args...)
 	}
 }
@@ -130,9 +136,9 @@ func (x *execution) notice(ctx context.Context) (text, situation string) {
 	if r.Where != nil {
 		names = render.Name(render.Requested(r, ""))
 	}
-	text = fmt.Sprintf("waiting for %s, place %d in the queue", names, r.Position)
+	note := ""
 	if x.WaitForever && x.Timeout != DefaultTimeout {
-		text += ". --timeout does not limit this: --wait does"
+		note = ". --timeout does not limit this: --wait does"
 	}
-	return text + why.Blockers(ctx, x.cluster, r), fmt.Sprint(r.Position, r.BlockedBy, r.FrozenBy, r.Parked)
+	return why.QueueNotice(ctx, x.cluster, r, names, note)
 }

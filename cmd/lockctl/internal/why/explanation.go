@@ -47,6 +47,8 @@ type Explanation struct {
 
 	// nested are the waiting runs of a Circle that passes through nested runs.
 	nested []*api.RunState
+	// endings say how the last holds of the name, and those that block it from above, have ended.
+	endings []api.Ending
 	// restored is the status of a restored cluster that grants nothing yet, or nil.
 	restored *api.Status
 }
@@ -117,6 +119,7 @@ func Explain(
 	if err := cmp.Or(err, e.findRuns(ctx, r), e.findPool(ctx, r)); err != nil {
 		return nil, err
 	}
+	e.findEndings(ctx, r)
 	e.Circle = findCircle(e.Runs)
 	if e.Circle == nil {
 		e.findNestedCircle(ctx, r)
@@ -257,7 +260,7 @@ func (e *Explanation) Steps() []Step {
 		{"lockctl watch " + render.Pasteable(e.Name), "see when something happens to it"},
 		{"lockctl history " + name, "see how its last holds ended"},
 	}
-	all = append(all, e.freezeSteps()...)
+	all = slices.Concat(all, e.freezeSteps(), e.unblockSteps())
 	for _, h := range render.Shown(e.Holders) {
 		if h.Kept {
 			command := advice.ReleaseCommand(e.Kind, h.RunID, e.Name)
@@ -267,13 +270,8 @@ func (e *Explanation) Steps() []Step {
 			command := advice.LiftCommand(e.Kind, e.Name, h)
 			all = append(all, Step{command, "release it after a repair, with break permission"})
 		}
-		switch command := advice.BreakCommand(e.Entry, h, "WHY"); {
-		case h.Session != "" && h.RunID != "":
-			all = append(all, Step{command, "take it away: " + h.RunID + " stops halfway, and the next may overlap it"})
-		case h.RunID != "":
-			all = append(all, Step{command, "take it away from " + h.RunID + ", if no work relies on it"})
-		case !h.MinHoldUntil.IsZero():
-			all = append(all, Step{command, "unblock it now, so that the job can run again"})
+		if !hasEnded(h) {
+			all = append(all, Step{advice.BreakCommand(e.Entry, h, "WHY"), effectOfBreak(h)})
 		}
 	}
 	if len(e.Waiters) > 0 && e.Waiters[0].Request != 0 {
@@ -299,6 +297,17 @@ func (e *Explanation) Steps() []Step {
 	return all
 }
 
+func effectOfBreak(h api.Hold) string {
+	effect := "take it away from " + h.RunID + ", if no work relies on it"
+	if h.Session != "" {
+		effect = "take it away: " + h.RunID + " stops halfway, and the next may overlap it"
+	}
+	if advice.RunsAtMostOnce(h) {
+		effect += "; this cancels its min-hold, so the job can run again"
+	}
+	return effect
+}
+
 // runStep returns the step that takes a name which is in use.
 func (e *Explanation) runStep() Step {
 	command := "lockctl run " + e.Kind.Flag() + render.Pasteable(e.Name) + " -- CMD"
@@ -313,11 +322,11 @@ func (e *Explanation) runStep() Step {
 
 // hintOtherKind helps somebody who confuses keys and references.
 func (e *Explanation) hintOtherKind(ctx context.Context, r reader) error {
-	other, name := locks.Key, api.Name{Key: e.Name}
+	other := locks.Key
 	if e.Kind == locks.Key {
-		other, name = locks.Reference, api.Name{Ref: e.Name}
+		other = locks.Reference
 	}
-	if !(advice.Subject{Options: r.options}).MayRead(ctx, r.cluster, name) {
+	if !(advice.Subject{Options: r.options}).MayRead(ctx, r.cluster, other.Name(e.Name)) {
 		return nil
 	}
 	n, err := other.Get(ctx, r.cluster, e.Name, r.options...)

@@ -42,7 +42,7 @@ func (e *Explanation) freezeSteps() (steps []Step) {
 	return steps
 }
 
-// frozenText is the part of Blockers for the freezes in the way of r.
+// frozenText is the part of obstacles for the freezes in the way of r.
 func frozenText(ctx context.Context, cluster *client.Client, r *api.RunRequest) (text string) {
 	var all []api.Freeze
 	for _, ref := range r.FrozenBy[:min(len(r.FrozenBy), maxBlockers)] {
@@ -54,7 +54,7 @@ func frozenText(ctx context.Context, cluster *client.Client, r *api.RunRequest) 
 		text += "\n  " + render.Freeze(f)
 	}
 	if len(all) > 0 && r.Any == 0 { // a pool does better to wait for a device that is not broken
-		text += "\n  for a hotfix, add " + advice.ThroughFlags(all)
+		text += "\n  for a hotfix, add " + advice.ThroughFlags(all) + " --reason WHY"
 	}
-	return text
+	return text + advice.Indented(advice.UnfreezeRemedies(all))
 }

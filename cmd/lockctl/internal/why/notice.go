@@ -8,6 +8,8 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
+	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 	"lockd/internal/chans"
 )
@@ -42,6 +44,19 @@ func Notify(ctx context.Context, say func(string, ...any), notice func(context.C
 	}
 }
 
+// QueueNotice is the notice of the request r, which waits for names. note continues its first line, or is empty.
+func QueueNotice(ctx context.Context, cluster *client.Client, r *api.RunRequest, names, note string,
+) (text, situation string) {
+	lines, situation := obstacles(ctx, cluster, r)
+	if r.Position > 1 && r.Request != 0 && wentAhead(r.Attributes, r.PromotedBy, r.Reason) == "" {
+		n := &locks.Entry{Kind: kindOf(r), Name: locks.Requested(r)[0]}
+		lines += "\n  with break permission, this lets it go first: " +
+			advice.PromoteCommand(n, api.Wait{Request: r.Request}, "WHY")
+	}
+	return fmt.Sprintf("waiting for %s, place %d in the queue%s%s", names, r.Position, note, lines),
+		fmt.Sprint(r.Position, " ", situation)
+}
+
 // HoldNotice is the notice of a "hold" that waits as run. A person who wants to stop work must learn how much
 // of it is going to run before the hold.
 func HoldNotice(ctx context.Context, cluster *client.Client, run string) (text, situation string) {
@@ -62,7 +77,8 @@ func HoldNotice(ctx context.Context, cluster *client.Client, run string) (text, 
 		}
 		text += ", behind " + behind + " before this hold. To go ahead, start it again with --first"
 	}
-	return text + Blockers(ctx, cluster, r), fmt.Sprint(count, r.BlockedBy, r.FrozenBy, r.Parked)
+	lines, situation := obstacles(ctx, cluster, r)
+	return text + lines, fmt.Sprint(count, " ", situation)
 }
 
 // countAhead counts the ordinary requests that came before r and are in its way. isPart says that it

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"lockd/api"
@@ -40,10 +41,11 @@ func (e *Explanation) isGroup() bool {
 // Counts says how many resources are in which state, and how many are overdue or failing.
 func Counts(list *api.ResourceList) string {
 	n := list.Counts
-	text := fmt.Sprintf("%d free, %d in use, %d out of service; %d waiting",
-		n.Free, n.InUse, n.OutOfService, list.WaiterCount)
-	overdue, failing := 0, 0
+	blocked, overdue, failing := 0, 0, 0
 	for _, x := range list.Resources {
+		if isBlocked(x) {
+			blocked++
+		}
 		if x.Overdue {
 			overdue++
 		}
@@ -51,10 +53,21 @@ func Counts(list *api.ResourceList) string {
 			failing++
 		}
 	}
+	text := fmt.Sprintf("%d free, %d in use, ", n.Free, max(n.InUse-blocked, 0))
+	if blocked > 0 {
+		text += fmt.Sprintf("%d blocked, ", blocked)
+	}
+	text += fmt.Sprintf("%d out of service; %d waiting", n.OutOfService, list.WaiterCount)
 	if overdue+failing > 0 {
 		text += fmt.Sprintf("; %d overdue, %d failing", overdue, failing)
 	}
 	return text
+}
+
+// isBlocked reports whether a resource is in use only by holds that have ended.
+func isBlocked(x api.Resource) bool {
+	hasRun := func(h api.NamedHold) bool { return !hasEnded(h.Hold) }
+	return x.State == api.InUse && len(x.Holders) > 0 && !slices.ContainsFunc(x.Holders, hasRun)
 }
 
 // ResourceTable has a row for each resource.
@@ -84,6 +97,12 @@ func ResourceTable(resources []api.Resource) *render.Table {
 		}
 		t.Add(x.Ref, x.State, render.Labels(x.Labels), run, render.Client(h.Client), reason, h.User,
 			render.Problem(x.TrackRecord), succeeded, failures, render.Expect(x.Expect))
+		if len(x.Holders) > 0 {
+			t.RewordIfBlocked(x.Holders[0].Hold)
+		}
+		if isBlocked(x) {
+			t.Reword("STATE", render.BlockedInBrief(h.Hold))
+		}
 	}
 	return t
 }

@@ -22,7 +22,7 @@ func (e *Explanation) Text(on render.Screen) string {
 	if note := e.RestoreNote(); note != "" {
 		b.WriteString("; " + note)
 	}
-	b.WriteString("\n")
+	b.WriteString("\n" + e.lastTrouble())
 	if e.Lock != nil && e.Lock.BuildNumber != 0 {
 		fmt.Fprintf(&b, "The highest build number granted is %d; lower ones are refused.\n", e.Lock.BuildNumber)
 	}
@@ -88,6 +88,12 @@ func moreText(count int) string {
 
 func (e *Explanation) headline(on render.Screen) string {
 	name := string(e.Kind) + " " + render.Name(e.Name)
+	blocked := 0
+	for _, h := range e.Holders {
+		if hasEnded(h) {
+			blocked++
+		}
+	}
 	switch {
 	case e.isBlockedOnlyByRestore():
 		return name + " is " + on.Paint(render.Yellow, "blocked")
@@ -99,26 +105,35 @@ func (e *Explanation) headline(on render.Screen) string {
 		return name + " is " + on.Paint(render.Green, "free")
 	case e.State == "frozen":
 		return name + " is " + on.Paint(render.Yellow, "frozen")
+	case e.State == "covered" && hasEnded(e.CoveredBy[0].Hold):
+		return name + " is " + on.Paint(render.Yellow, "blocked") + " with the tree " + render.Name(e.CoveredBy[0].Ref) +
+			", " + render.Blocked(e.CoveredBy[0].Hold)
 	case e.State == "covered":
 		return name + " is " + on.Paint(render.Yellow, "covered") + ": " +
-			render.Printable(render.Run(e.CoveredBy[0].RunID)) + " holds a tree lock above it"
+			render.Printable(e.CoveredBy[0].RunID) + " holds a tree lock above it"
 	case e.State == "delayed":
-		return name + " is " + on.Paint(render.Yellow, "blocked") + " " + render.Closed(e.Holders[0])
+		return name + " is " + on.Paint(render.Yellow, "blocked") + " " + render.Blocked(e.Holders[0])
 	case e.State == "queued" && len(e.Waiters) == 0:
 		return name + " is not held, but run " + render.Printable(e.Above[0].RunID) + " " + on.Paint(render.Yellow, "waits for all of "+render.Printable(e.Above[0].Ref))
 	case e.State == "queued":
 		return name + " is not held, but " + on.Paint(render.Yellow, "others wait for it")
+	case blocked > 0:
+		return fmt.Sprintf("%s has %d of its slots %s, and %d %s", name,
+			e.HolderCount-blocked, on.Paint(render.Red, "held"), blocked, on.Paint(render.Yellow, "blocked"))
 	case e.Kind == locks.Reference && e.Limit > 1:
 		return fmt.Sprintf("%s is %s by %d of at most %d runs",
 			name, on.Paint(render.Red, "held"), e.HolderCount, e.Limit)
 	case len(e.Holders) == 1:
-		return name + " is " + on.Paint(render.Red, "held") + " by " + render.Printable(render.Run(e.Holders[0].RunID))
+		return name + " is " + on.Paint(render.Red, "held") + " by " + render.Printable(e.Holders[0].RunID)
 	}
 	return fmt.Sprintf("%s is %s by %d runs", name, on.Paint(render.Red, "held"), e.HolderCount)
 }
 
 // facts describes one hold.
 func (e *Explanation) facts(h api.Hold) [][2]string {
+	if hasEnded(h) {
+		return e.blockedFacts(h)
+	}
 	pid, waits, left := "", "", "until its session "+h.Session+" ends"
 	if h.Client.PID != 0 {
 		pid = fmt.Sprint(h.Client.PID)
@@ -129,8 +144,6 @@ func (e *Explanation) facts(h api.Hold) [][2]string {
 	switch {
 	case h.ExpiresInMS != nil:
 		left = render.Span(*h.ExpiresInMS) + " of its lease, unless its client renews it"
-	case h.RunID == "":
-		left = "blocked " + render.Closed(h)
 	case !h.EndsAt.IsZero():
 		rest := max(time.Until(h.EndsAt), 0).Milliseconds()
 		left = render.Span(rest) + ": it expires at " + render.Time(h.EndsAt)
@@ -142,14 +155,25 @@ func (e *Explanation) facts(h api.Hold) [][2]string {
 		heard = render.Span(*h.LastHeardMS) + " ago"
 	}
 	return [][2]string{
-		{"run", render.Run(h.RunID) + " (" + render.Mode(h) + ")"},
+		{"run", h.RunID + " (" + render.Mode(h) + ")"},
 		{"user", h.User}, {"token", fmt.Sprint(h.Token)}, {"slot", render.Slot(h)}, {"limit", render.Limit(h.Limit)},
 		{"host", h.Client.Host}, {"pid", pid}, {"program", h.Client.Name},
 		{"since", h.AcquiredAt.Local().Format(time.DateTime) + " (" + render.Span(h.HeldMS) + " ago)"},
 		{"reason", render.Reason(h)}, {"through", strings.Join(h.AllThrough(), ", ")}, {"inside", h.OuterRunID},
-		{"build", render.Token(h.BuildNumber)}, {"kept", keptText(h)},
+		{"build", render.Token(h.BuildNumber)}, {"kept", keptText(h)}, {"min-hold", minHoldText(h)},
 		{"heard", heard}, {"left", left}, {"waits", waits},
 	}
+}
+
+// minHoldText says for how long the name stays blocked after a hold.
+func minHoldText(h api.Hold) string {
+	switch {
+	case h.MinHoldUntil.IsZero():
+		return ""
+	case h.UntilSuccess:
+		return "a success blocks the name until " + render.Time(h.MinHoldUntil)
+	}
+	return "the name stays blocked until " + render.Time(h.MinHoldUntil) + ", unless the hold is broken"
 }
 
 // keptText says whether a hold outlasts its job.
@@ -213,7 +237,11 @@ func (e *Explanation) buildLines() (lines []string) {
 func (e *Explanation) aboveLines() []string {
 	var lines []string
 	for _, h := range e.CoveredBy {
-		lines = append(lines, fmt.Sprintf("the whole tree (%s, token %d) is held by %s", render.Mode(h.Hold), h.Token, render.Hold(h.Hold)))
+		tree := fmt.Sprintf("the whole tree (%s, token %d)", render.Mode(h.Hold), h.Token)
+		lines = append(lines, render.Conflict(tree, []api.Hold{h.Hold}))
+		if last := e.lastRun(h.Hold); last != "" {
+			lines = append(lines, "its last run: "+last)
+		}
 	}
 	for _, t := range e.Above {
 		lines = append(lines, fmt.Sprintf("run %s waits for all of %s: new requests wait behind it", t.RunID, t.Ref))

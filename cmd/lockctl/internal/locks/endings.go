@@ -1,0 +1,59 @@
+package locks
+
+import (
+	"context"
+	"slices"
+
+	"lockd/api"
+	"lockd/client"
+)
+
+// Name returns name in the API's form.
+func (k Kind) Name(name string) api.Name {
+	if k == Key {
+		return api.Name{Key: name}
+	}
+	return api.Name{Ref: name}
+}
+
+// Named returns a hold on name with that name.
+func (k Kind) Named(name string, h api.Hold) api.NamedHold {
+	n := k.Name(name)
+	return api.NamedHold{Key: n.Key, Ref: n.Ref, Hold: h}
+}
+
+// Ending reads how the hold with token on name has ended. It reports false if the cluster does not tell.
+func (k Kind) Ending(ctx context.Context, cluster *client.Client, name string, token uint64, opts ...client.ReadOption,
+) (api.Ending, bool) {
+	history, err := cluster.History(ctx, k.Name(name), opts...)
+	if err != nil {
+		return api.Ending{}, false
+	}
+	i := slices.IndexFunc(history.Endings, func(e api.Ending) bool { return e.Token == token })
+	if i < 0 {
+		return api.Ending{}, false
+	}
+	return history.Endings[i], true
+}
+
+// Break reads who has broken the hold with token on name. The list of breaks outlasts the history of a busy name.
+func (k Kind) Break(ctx context.Context, cluster *client.Client, name string, token uint64) (api.Ending, bool) {
+	list, err := cluster.Breaks(ctx, client.Page{Prefix: name, Limit: MaxRead})
+	if err != nil {
+		return api.Ending{}, false
+	}
+	i := slices.IndexFunc(list.Breaks, func(b api.Break) bool { return b.Name == k.Name(name) && b.Token == token })
+	if i < 0 {
+		return api.Ending{}, false
+	}
+	return list.Breaks[i].Ending, true
+}
+
+// IsAtWork reports whether a job runs under the hold. Those of Terraform and FleetLock have no session.
+func IsAtWork(h api.Hold) bool {
+	isOfAdapter := h.Client.Name == "terraform" || h.Client.Name == "fleetlock"
+	if isOfAdapter && h.RunID != "" && !h.Kept {
+		return true
+	}
+	return h.Session != ""
+}

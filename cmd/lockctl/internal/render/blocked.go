@@ -1,0 +1,62 @@
+package render
+
+import (
+	"time"
+
+	"lockd/api"
+)
+
+// A hold without a run has ended, and keeps its name blocked for its min-hold or a lock delay. People read
+// "blocked" for that state. "-o plain" has the older words, because scripts compare them.
+
+// Blocked says for how long a hold that has ended keeps its name blocked, and why.
+func Blocked(h api.Hold) string { return words.Blocked(&h) }
+
+// BlockedInBrief is Blocked for a cell. A min-hold lasts a day at most, so it needs no date.
+func BlockedInBrief(h api.Hold) string {
+	if h.MinHoldUntil.IsZero() {
+		return "blocked by a lock delay"
+	}
+	return "blocked until " + h.MinHoldUntil.Local().Format(time.TimeOnly)
+}
+
+// RewordIfBlocked makes the last row of t look finished if its hold h has ended.
+func (t *Table) RewordIfBlocked(h api.Hold) {
+	if h.RunID != "" {
+		return
+	}
+	t.Reword("RUN", "(finished)")
+	if h.Ended == api.Expired || h.Ended == api.WasBroken {
+		t.Reword("RUN", "("+h.Ended+")")
+	}
+	t.Reword("FOR", BlockedInBrief(h))
+	t.Reword("HELD", BlockedInBrief(h))
+}
+
+// Ending says what has happened to the run of a hold, as in "run 7 failed at 03:00".
+func Ending(e api.Ending) string {
+	at := " at " + Time(e.EndedAt)
+	switch {
+	case e.End == api.WasBroken:
+		return "lost its lock" + at + ", because it was " + Taken(e)
+	case e.Failure != "":
+		return "failed" + at + ": " + Printable(e.Failure)
+	case e.End == api.Expired:
+		return "died or was cut off, and its lock expired" + at
+	case e.End == api.WasClosed:
+		return "stopped" + at + " without a result"
+	}
+	return "finished" + at + " and reported no failure"
+}
+
+// Taken says who has broken a hold and why, or else how it has ended, as in "the lock was broken".
+func Taken(e api.Ending) string {
+	if e.By == nil {
+		return string(e.End)
+	}
+	text := string(e.End)
+	if by := By(e.By.User, OptionalClient(e.By.Client, e.By.Address)); by != "" {
+		text += " by " + by
+	}
+	return Printable(text + ": " + e.By.Reason)
+}
