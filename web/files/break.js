@@ -18,6 +18,9 @@ export async function askToBreak(name, hold, state, below, reason) {
       fact("Its owner", hold.session
         ? "is told within a keepalive. lockctl run then stops its command. Until then the work continues."
         : "is not told, because the hold has no session. If it is still running, it continues."),
+      hold.min_hold_until && !hold.until_success && fact("Its min-hold",
+        h("b", { class: "warn" }, "is cancelled, too, so the job can run again"),
+        " before ", time(hold.min_hold_until), ". To prevent that, stop the job on its host instead."),
       fact("Next", next(hold, state, below), (hold.mode === "exclusive" || hold.limit) && delay(session)),
       fact("Token", `${hold.token}. A later holder has a different token and is not affected.`)),
     fields: reasonField("Your reason, for the history of the lock", true, reason),
@@ -100,6 +103,6 @@ function next(hold, state, below) {
 }
 
 function delay(session) {
-  if (!session) return " If the holder has a lock delay, the lock stays closed for that time first.";
-  return session.lock_delay_ms > 0 && ` The lock stays closed for ${duration(session.lock_delay_ms)} first.`;
+  if (!session) return " If the holder has a lock delay, the lock stays blocked for that time first.";
+  return session.lock_delay_ms > 0 && ` The lock stays blocked for ${duration(session.lock_delay_ms)} first.`;
 }

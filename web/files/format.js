@@ -104,9 +104,14 @@ export const ownReason = ({ reason, failure }) => reason !== `kept after a failu
 export const passes = ({ through, also_through = [] }) =>
   ["goes through ", separated(", ", [through, ...also_through].map(path))];
 
-export const closedBecause = ({ ended, min_hold_until }) =>
-  min_hold_until ? ["its last holder has reserved it until ", time(min_hold_until)]
-    : ended === "broken" ? "its last hold was broken" : "its holder expired";
+// A hold without a run has ended, and keeps its name blocked for its min-hold or a lock delay.
+export const hasEnded = (hold) => Boolean(hold) && !hold.run_id;
+
+// finished says how such a hold has ended, in one word.
+export const finished = ({ ended }) => (["expired", "broken"].includes(ended) ? ended : "finished");
+
+export const blockedUntil = ({ min_hold_until }) =>
+  (min_hold_until ? ["blocked until ", time(min_hold_until)] : "blocked by a lock delay");
 
 // table takes the names of the columns. Those in numeric are aligned to the right.
 export function table(label, columns, numeric, rows, kind) {

@@ -4,8 +4,8 @@ import { address, linkToGroup } from "./address.js";
 import { get } from "./api.js";
 import { h } from "./dom.js";
 import {
-  ago, briefDuration, commands, count, duration, joined, number, ownReason, path, program, sub, table, text, time,
-  timeLeft,
+  ago, blockedUntil, briefDuration, commands, count, duration, hasEnded, joined, number, ownReason, path, program, sub,
+  table, text, time, timeLeft,
 } from "./format.js";
 import { hasLevel4 } from "./hold.js";
 import { countBy, freezeLines, groupLine, pageOf, readInventory, resourceRow, stateTile } from "./inventory.js";
@@ -121,7 +121,9 @@ function holdNote(job) {
   const run = job.holders.find((hold) => isRun(hold, job));
   if (run) return note(`started ${duration(run.held_ms)} ago`, program(run));
   const hold = job.holders.find((other) => other.run_id);
-  return hold && note([hold.kept ? "kept by " : "held by ", program(hold)], ownReason(hold));
+  if (hold) return note([hold.kept ? "kept by " : "held by ", program(hold)], ownReason(hold));
+  const ended = job.holders.find(hasEnded);
+  return ended && note(blockedUntil(ended));
 }
 
 function due({ due_at, overdue }) {

@@ -5,13 +5,13 @@ import { get } from "./api.js";
 import { unknownName, wildcardNote } from "./coverage.js";
 import { h } from "./dom.js";
 import {
-  closedBecause, commands, count, details, duration, endOf, joined, linked, nameText, number, ownReason, path, program,
-  sub, table, text, time, timeLeft,
+  blockedUntil, commands, count, details, duration, endOf, finished, hasEnded, joined, linked, nameText, number,
+  ownReason, path, program, sub, table, text, time, timeLeft,
 } from "./format.js";
 import { freezeInBrief } from "./freeze.js";
 import { readInventory } from "./inventory.js";
 import { jobCounts } from "./jobs.js";
-import { useCounts } from "./resources.js";
+import { countUses, useCounts } from "./resources.js";
 
 const pageSize = 100;
 const maxOpen = 16;
@@ -37,28 +37,41 @@ export async function list(page, access) {
   if (!page) return h("div", { class: "empty" }, h("h2", {}, "This node does not know the locks yet"));
   const above = [search && page.freezes && await frozen(page), page.above?.map(treeAbove)];
   if (page.total === 0 && !page.partial) return [above, empty(search, above.some(Boolean))];
-  const names = await withJobsApart(page.names, access);
+  const names = await withResources(page.names, access);
   const rows = order === "tree" ? await branch(names, "", search) : names.map((name) => row(name, nameText(name)));
   return [above, table("Locks", ["Name", "Held by", "Reason", "For", "Waiting"], ["For", "Waiting"], rows, "locks"),
     pages(page, Number(skip ?? 0))];
 }
 
-// withJobsApart takes the jobs out of each pool, in which the node counts an overdue job as free.
-async function withJobsApart(names, access) {
+// withResources describes each pool by its resources. The node counts an overdue job as free, and a blocked device
+// as in use.
+async function withResources(names, access) {
   if (!names.some((name) => name.has_resources)) return names;
-  const { jobs: all } = await readInventory("pools", access);
-  const byGroup = new Map(names.filter((name) => name.has_resources).map(({ ref }) => [ref, []]));
-  for (const job of all) byGroup.get(job.ref.split("/").slice(0, -1).join("/"))?.push(job);
+  const inventory = await readInventory("pools", access);
+  const groups = new Map(names.filter((name) => name.has_resources).map(({ ref }) => [ref, { jobs: [], devices: [] }]));
+  for (const kind of ["jobs", "devices"]) {
+    for (const resource of inventory[kind]) groups.get(groupOf(resource))?.[kind].push(resource);
+  }
   return names.map((name) => {
-    const jobs = byGroup.get(name.ref);
-    if (!jobs?.length) return name;
-    const pool = { ...name.pool };
+    if (!groups.has(name.ref) || !name.pool) return name;
+    const { jobs, devices } = groups.get(name.ref);
+    const { blocked = 0 } = countUses(devices);
+    const pool = { ...name.pool, blocked, in_use: Math.max(0, name.pool.in_use - blocked) };
     for (const { state } of jobs) pool[state] = Math.max(0, pool[state] - 1);
-    return { ...name, jobs, pool: sizeOf(name.pool) > jobs.length && pool };
+    return {
+      ...name, jobs: jobs.length > 0 && jobs, pool: sizeOf(name.pool) > jobs.length && pool,
+      oldest: oldestHold([...jobs, ...devices]),
+    };
   });
 }
 
-const sizeOf = (pool) => pool.free + pool.in_use + pool.out_of_service;
+const groupOf = ({ ref }) => ref.split("/").slice(0, -1).join("/");
+
+const oldestHold = (resources) => resources
+  .flatMap(({ ref, holders }) => holders.filter((hold) => hold.ref === ref && !hasEnded(hold)))
+  .sort((a, b) => a.token - b.token)[0];
+
+const sizeOf = (pool) => pool.free + pool.in_use + (pool.blocked ?? 0) + pool.out_of_service;
 
 // frozen tells of the freezes that match the search, or cover the searched name.
 const frozen = async ({ freezes, freeze_count }) => h("div", { class: "notice" },
@@ -75,7 +88,7 @@ function treeAbove({ ref, holder, longest }) {
   const keptOut = ({ mode }) => (mode === "shared" ? "exclusive locks" : "locks");
   return h("div", { class: "notice", "data-key": ref },
     holder && h("p", {}, h("b", {}, "A tree lock covers ", tree, " and all below. "),
-      holder.run_id ? ["Held by ", who(holder)] : ["It is closed, because ", closedBecause(holder), ". "],
+      holder.run_id ? ["Held by ", who(holder)] : ["It is ", blockedUntil(holder), ". "],
       `Other runs get no ${keptOut(holder)} there. `, holder.ends_at && ["It ends ", endOf(holder), "."]),
     longest && h("p", {}, h("b", {}, "A tree lock waits for ", tree, " and all below. "),
       `Asked for ${duration(longest.waited_ms)} ago by `, who(longest),
@@ -133,7 +146,7 @@ function linkOf(name) {
 }
 
 function row(name, label, before) {
-  const { key, ref, holder, longest, pool, jobs, frozen_by } = name;
+  const { key, ref, holder, longest, pool, jobs, oldest, frozen_by } = name;
   const href = linkOf(name);
   const chosen = chosenName();
   const isChosen = chosen?.key === key && chosen?.ref === ref;
@@ -155,7 +168,8 @@ function row(name, label, before) {
     h("td", { title: holder?.reason }, holder && ownReason(holder),
       holder?.failure && h("div", { class: "sub bad" }, "failed: ", text(holder.failure))),
     h("td", { class: "num" }, holder?.run_id && time(holder.acquired_at, duration(holder.held_ms)),
-      holder?.ends_at && h("div", { class: "sub whole" }, time(holder.ends_at, `${timeLeft(holder.ends_at)} left`))),
+      holder?.ends_at && h("div", { class: "sub whole" }, time(holder.ends_at, `${timeLeft(holder.ends_at)} left`)),
+      oldest && !holder?.run_id && [time(oldest.acquired_at, duration(oldest.held_ms)), sub(path(oldest.ref))]),
     h("td", { class: waiting ? "num" : "num none" }, waiting ? queue(waiting, longest) : sub(0)));
 }
 
@@ -177,6 +191,6 @@ function heldBy({ ref, holder, holder_count, covered_by, awaited_tree, limit }) 
   if (!holder && covered_by) return sub("covered by ", path(covered_by));
   if (!holder) return awaited_tree && sub("a tree lock waits for ", path(awaited_tree));
   const others = holder_count > 1 && h("span", { class: "sub" }, ` and ${number(holder_count - 1)} more`);
-  if (!holder.run_id) return [h("span", { class: "warn" }, "closed"), others, sub(closedBecause(holder))];
+  if (hasEnded(holder)) return [finished(holder), others, h("div", { class: "sub whole" }, blockedUntil(holder))];
   return [program(holder), others, sub(details(holder, ref && holder.mode === "shared" && !limit && "shared"))];
 }

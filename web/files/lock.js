@@ -2,12 +2,13 @@
 
 import { address, link, linkToGroup, linkToLock, linkToTimeline } from "./address.js";
 import { get, pathOf } from "./api.js";
+import { askToUnblock, blockedFacts } from "./blocked.js";
 import { askToBreak, askToLift, askToPromote, askToRemove, isLiftable, reasonAndFailure } from "./break.js";
 import { alarm, keysInUse, unknownName } from "./coverage.js";
 import { h } from "./dom.js";
 import {
-  brokenBy, closedBecause, commands, details, duration, endOf, fact, holder, joined, linked, nameText, number, passes,
-  path, program, sub, text, time,
+  blockedUntil, brokenBy, commands, details, duration, endOf, fact, hasEnded, holder, joined, linked, nameText, number,
+  passes, path, program, sub, text, time,
 } from "./format.js";
 import { askToFreeze, askToMoveEnd, askToUnfreeze, freezeFacts, freezeInBrief, withoutStandIn } from "./freeze.js";
 import { graph } from "./graph.js";
@@ -51,6 +52,10 @@ export async function lock(name, status, access) {
       button("primary", "Release …", () => askToLift(name, hold)),
     mayBreak && button("danger", "Break …", () => askToBreak(name, hold, state, references)),
   ];
+  const blockedNotice = (hold) => h("div", { class: "hold", "data-key": `blocked ${hold.token}` },
+    blockedFacts(hold, endings),
+    mayBreak && hold.min_hold_until &&
+      h("div", { class: "actions" }, button("plain", "Unblock …", () => askToUnblock(name, hold, endings))));
   const leaveAction = (wait) => (!consistency && name.ref && mayWithdraw(wait, access)
     ? button("plain", "Stop waiting …", () => askToWithdraw(name, wait, status))
     : mayBreak && hasLevel2(status) && button("plain", "Take it out of the queue …", () => askToRemove(name, wait)));
@@ -66,7 +71,7 @@ export async function lock(name, status, access) {
     alarm(unknown), otherKind,
     state.build_number && h("p", {}, `Highest build: ${state.build_number}. Lower build numbers are refused.`),
     state.freezes?.map((freeze) => freezeNotice(freeze, state, mayBreak)),
-    state.holders.map((hold) => holdFacts(hold, holdActions)),
+    state.holders.map((hold) => (hasEnded(hold) ? blockedNotice(hold) : holdFacts(hold, holdActions))),
     state.freezes && !isTreeOnly && await stillRunning(state, consistency),
     lines("Covered by", state.covered_by?.map((hold) => elsewhere(hold, treeHold(hold)))),
     lines("Waiting for a tree above", state.waiting_above?.map((wait) =>
@@ -82,7 +87,7 @@ export async function lock(name, status, access) {
     !after && await graph(state, consistency),
     lines("Frozen below", frozenBelow.slice(0, pageSize).map((freeze) => elsewhere(freeze, freezeInBrief(freeze)))),
     lines(isTree ? "It covers" : "In use below", references.map((other) => elsewhere(other, joined(
-      other.holder?.run_id && ["held by ", program(other.holder)],
+      other.holder && (hasEnded(other.holder) ? blockedUntil(other.holder) : ["held by ", program(other.holder)]),
       other.waiter_count && `${number(other.waiter_count)} waiting`)))),
     below?.total > pageSize && sub(h("a", { href: link({ search: `${name.ref}/`, view: "", order: "", skip: "" }) },
       `List all ${number(below.total)}`)),
@@ -137,8 +142,7 @@ async function stillRunning({ ref }, consistency) {
   }
   return lines(`Still running: ${partial ? "at least " : ""}${number(running_count)}`,
     running.map((hold) => elsewhere(hold,
-      hold.run_id ? joined(holder(hold), linked(hold.reason), `for ${duration(hold.held_ms)}`)
-        : ["closed, because ", closedBecause(hold)])));
+      hold.run_id ? joined(holder(hold), linked(hold.reason), `for ${duration(hold.held_ms)}`) : blockedUntil(hold))));
 }
 
 // read falls back to the lists, which have the tree locks and freezes above what the user may read (rule 16).
@@ -188,16 +192,18 @@ function missingRights({ key, ref, holder_count, waiter_count }, status, mayLock
     ref && !mayBreak && hasLevel4(status) && ["To freeze or unfreeze it, you need ", rule("break"), ". "],
     ref && mayBreak && !hasLevel4(status) && needsLevel4(status),
     !mayBreak && holder_count + waiter_count > 0 &&
-      ["To break a hold, or take a waiter out of the queue, you need a rule such as ", rule("break"), "."],
+      ["To break a hold, unblock the name or take a waiter out of the queue, you need a rule such as ", rule("break"), "."],
     mayBreak && waiter_count > 0 && !hasLevel2(status) &&
       ["Taking a waiter out of the queue needs ", h("code", {}, "lockctl upgrade finish"), "."],
   ];
 }
 
 // summary calls a name idle if nothing holds it or waits at, above or below it.
-function summary({ key, limit, holder_count, waiter_count, covered_by, waiting_above, freezes }, inUseBelow, idle) {
+function summary(state, inUseBelow, idle) {
+  const { key, limit, holders, holder_count, waiter_count, covered_by, waiting_above, freezes } = state;
   const unheld = waiter_count || inUseBelow || covered_by?.length || waiting_above?.length ? "not held itself" : idle;
   return joined(key ? "key" : "reference", freezes ? "frozen" : !holder_count && unheld,
+    holders.length > 0 && holders.every(hasEnded) && "blocked",
     limit > 1 ? `${holder_count} of ${limit} slots taken` : holder_count > 1 && `${number(holder_count)} holders`);
 }
 
@@ -209,12 +215,11 @@ const elsewhere = ({ ref }, what) =>
   h("li", {}, h("div", {}, h("a", { href: linkToLock({ ref }) }, path(ref)), sub(what)));
 
 function treeHold(hold) {
-  if (!hold.run_id) return "closed";
+  if (hasEnded(hold)) return blockedUntil(hold);
   return joined([holder(hold), " holds it and all below"], linked(hold.reason), hold.ends_at && ["ends ", endOf(hold)]);
 }
 
 function holdFacts(hold, actions) {
-  if (!hold.run_id) return h("p", { class: "warn" }, "Closed, because ", closedBecause(hold), ". It opens by itself.");
   return h("div", { class: "hold", "data-key": hold.token },
     h("dl", {},
       fact("Holder", holder(hold)),
@@ -228,6 +233,7 @@ function holdFacts(hold, actions) {
       fact("Since", `${duration(hold.held_ms)} ago, `, time(hold.acquired_at)),
       hold.session && fact("Last heard", lastHeard(hold)),
       hold.ends_at ? fact("Ends", endOf(hold)) : fact("Lease", lease(hold)),
+      hold.min_hold_until && fact("Afterwards", blockedUntil(hold), hold.until_success && ", if it succeeds"),
       hold.limit > 1 && fact("Slot", `${hold.slot}, with a limit of ${hold.limit}`),
       fact("Token", joined(String(hold.token), hold.scope && hold.mode, hold.scope === "tree" && "and all below")),
       h("dt", { class: "run" }, "Run"), h("dd", { class: "run" }, text(hold.run_id))),

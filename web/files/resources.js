@@ -5,7 +5,8 @@ import { get } from "./api.js";
 import { askToBreak, askToLift, isLiftable } from "./break.js";
 import { h } from "./dom.js";
 import {
-  commands, duration, joined, linked, number, ownReason, path, program, sub, table, text, timeLeft,
+  blockedUntil, commands, duration, hasEnded, joined, linked, number, ownReason, path, program, sub, table, text,
+  timeLeft,
 } from "./format.js";
 import { askToFreezeDevice, askToUnfreeze } from "./freeze.js";
 import {
@@ -18,13 +19,16 @@ import { jobsInBrief } from "./jobs.js";
 import { selector } from "./queue.js";
 import { trackRecord } from "./record.js";
 
-const states = { free: "free", in_use: "in use", out_of_service: "out of service" };
+const states = { free: "free", in_use: "in use", blocked: "blocked", out_of_service: "out of service" };
+
+// stateOf tells a blocked device from one that is in use. The node reports both as in_use.
+const stateOf = ({ state, holders }) => (state === "in_use" && holders.every(hasEnded) ? "blocked" : state);
 
 // useCounts says in one line how the names of a pool are used.
 export const useCounts = (counts) => joined(...Object.entries(states).map(([state, label]) =>
   (counts[state] > 0 || state === "free") && h("span", { class: counts[state] > 0 && state }, `${number(counts[state])} ${label}`)));
 
-export const countUses = (devices) => ({ free: 0, ...countBy(devices, (device) => device.state) });
+export const countUses = (devices) => ({ free: 0, ...countBy(devices, stateOf) });
 
 export async function resources(status, access) {
   const { group, state, search } = Object.fromEntries(address());
@@ -32,10 +36,11 @@ export async function resources(status, access) {
   const jobLine = jobs.length > 0 && jobsInBrief(jobs, group);
   if (devices.length + queue.length === 0) return [jobLine, empty(search || group)];
   const counts = countUses(devices);
-  const { shown, links } = pageOf(devices.filter((device) => !states[state] || device.state === state));
+  const { shown, links } = pageOf(devices.filter((device) => !states[state] || stateOf(device) === state));
+  const tiles = Object.entries(states).filter(([id]) => id !== "blocked" || counts.blocked > 0 || state === id);
   return [
     groupLine(group, search), jobLine,
-    h("div", { class: "tiles" }, Object.entries(states).map(([id, label]) => stateTile(id, label, id, counts[id])),
+    h("div", { class: "tiles" }, tiles.map(([id, label]) => stateTile(id, label, id, counts[id])),
       h("span", {}, h("b", {}, number(queueLength)), " waiting")),
     h("div", { class: "lab" },
       h("div", {}, table("Resources", ["Name", "State", "Labels", "Action"], ["Action"],
@@ -52,12 +57,12 @@ const empty = (filter) => (filter
     commands("lockctl resource set lab/pixel os=android")));
 
 function row(resource, status, access) {
-  const { ref, state, holders } = resource;
+  const { ref, holders } = resource, state = stateOf(resource);
   const hold = holders.find((other) => state === "out_of_service" && !other.session) ?? holders[0];
   return resourceRow(ref,
     h("td", {}, h("b", { class: resource.failing ? "bad" : state }, states[state]), freezeLines(resource),
       hold && h("div", { class: "sub whole" }, joined(
-        hold.ref !== ref && ["with all of ", path(hold.ref)], hold.run_id ? program(hold) : "closed", hold.user,
+        hold.ref !== ref && ["with all of ", path(hold.ref)], hold.run_id ? program(hold) : blockedUntil(hold), hold.user,
         ownReason(hold), hold.failure && ["failed: ", text(hold.failure)],
         hold.ends_at && `${timeLeft(hold.ends_at)} left`)),
       trackRecord(resource)),

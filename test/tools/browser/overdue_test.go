@@ -72,14 +72,14 @@ func TestJobsHaveTheirOwnTable(t *testing.T) {
 		"jobs/invoices ▲ failing 12 failures in a row · exit status 1 20 h ago .* 17 min in 5 h .* "+
 		`jobs/reindex ► running started \d+ min ago · ci on runner-3 8 h ago .* 25 min in 17 h .* `+
 		"jobs/certs ▲ failed 1 failure .* jobs/cleanup ■ blocked frozen · audit .* jobs/vacuum ○ new never – .* "+
-		`jobs/backup ● ok 5 h ago .* 42 min in 20 h \d+ min expected every 26h$`)
+		`jobs/backup ● ok blocked until .* 5 h ago .* 42 min in 20 h \d+ min expected every 26h$`)
 	b.sees("#list tbody .good, #list button", "^● ok$")
 	b.look("jobs")
 	b.click(".tiles .running")
 	b.sees("#list .name", "^jobs/reindex$")
 	b.show("ref=jobs/report")
 	b.sees("#lock", "^jobs/report Close reference · not running Timeline 1 job: 1 overdue")
-	b.sees(`[data-key="ref jobs"]`, "^jobs 7 jobs 1 overdue · 1 failing .* 1 ok 0$")
+	b.sees(`[data-key="ref jobs"]`, "^jobs 7 jobs 1 overdue · 1 failing .* 1 ok \\d+ min jobs/reindex 0$")
 }
 
 func TestACancelledJobIsNotOK(t *testing.T) {
