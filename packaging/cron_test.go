@@ -37,24 +37,26 @@ func testBackupCrontab(m *machine, crontab string) {
 	m.run("lockctl resource set jobs/backup --expect 26h")
 	const hasSucceeded = `lockctl resource list jobs -o json | jq '.resources[0] | has("succeeded_at")'`
 
-	m.writeProgram("backup", "echo failed >>ran; exit 3")
+	m.writeProgram("dump", "echo failed >>ran; exit 3")
 	m.cronAt("02:00")
 	m.prints("cat ~app/{ran,mail}", "failed")
 	m.prints(hasSucceeded, "false")
 
-	m.writeProgram("backup", "echo done >>ran")
+	m.writeProgram("dump", "echo done >>ran; echo data")
 	m.cronAt("03:00")
 	m.prints("cat ~app/mail; : >~app/mail", "lockctl: the last holder of jobs/backup.*")
 	m.prints(hasSucceeded, "true")
 
 	m.cronAt("06:00")
 	m.prints("cat ~app/{ran,mail}", "failed\ndone")
-	m.prints(outcomes("jobs/backup"), "backup exited with 3, released")
+	m.prints("cat ~app/db.sql", "data")
+	m.prints(outcomes("jobs/backup"), "sh exited with 3, released")
 }
 
 func testInvoicesCrontab(m *machine, crontab string) {
 	m.installCrontab(crontab, "lock jobs", "/etc/jobs.lockd")
-	m.writeProgram("send-invoices", "echo sent >>ran")
+	m.writeProgram("prepare", "true")
+	m.writeProgram("send", "echo sent >>ran")
 	for range 2 {
 		m.cronAt("05:30")
 		m.prints("cat ~app/{ran,mail}", "sent")

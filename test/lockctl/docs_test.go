@@ -164,13 +164,13 @@ func TestTheReadmesEverydayTasksWork(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	script := `printf '#!/bin/sh\necho $LOCKD_REF\n' | tee backup >deploy.sh
-		chmod +x backup deploy.sh; PATH=$PWD:$PATH`
+	script := `printf '#!/bin/sh\necho $LOCKD_REF\n' | tee dump >deploy.sh
+		chmod +x dump deploy.sh; PATH=$PWD:$PATH`
 	for _, row := range regexp.MustCompile("(?m)\\| `(lockctl .*)` \\|$").FindAllStringSubmatch(string(text), -1) {
 		line := strings.Replace(row[1], "web1 ./", "web1 $web1/", 1) // sshd starts in the account's real home
 		script += "\nfor twice in 1 2; do " + line + " || echo failed; done >>out 2>>log"
 	}
-	script += "\ngrep -e / -e failed out; grep -c FREEZE out; wc -l <$web1/version"
+	script += "\ngrep -e / -e failed out; cat db.sql; grep -c FREEZE out; wc -l <$web1/version"
 	check := shellCheck(script, "prod/shop\nprod/shop\njobs/backup\n2\n1")
 	runSteps(t, real.Start(t, binaries, 1), slices.Concat(startWeb1(t), check))
 }
