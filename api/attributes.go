@@ -23,7 +23,7 @@ type Attributes struct {
 	// OuterRunID is the run of the same user for which this one does a part of the work. The request passes the
 	// freezes that this run would pass, and goes ahead of the requests that wait for its holds.
 	OuterRunID string `json:"outer_run_id,omitzero"`
-	// UntilSuccess leaves the window of MinHold only after a success. It needs MinHold, and a hold in a session.
+	// UntilSuccess lets MinHold block the name only after a success. It needs MinHold, and a hold in a session.
 	UntilSuccess bool `json:"until_success,omitzero"`
 	// BuildNumber has the request refused as superseded if the reference was granted with a higher one. It is for one
 	// exclusive reference, in a session.

@@ -21,7 +21,7 @@ type KeyAcquire struct {
 	// Latest ends the user's older waiting request with Latest for the same names. It needs Wait,
 	// Session and Seq.
 	Latest bool `json:"latest,omitzero"`
-	// MinHold keeps what is granted closed for that long after the grant, even if the hold ends sooner.
+	// MinHold keeps what is granted blocked for that long after the grant, even if the hold ends sooner.
 	MinHold Duration `json:"min_hold,omitzero"`
 	// Poll limits how long the server holds back one answer. Nil means DefaultPoll.
 	Poll   *Duration `json:"poll,omitzero"`

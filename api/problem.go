@@ -190,7 +190,7 @@ type Problem struct {
 	// Key is the key of an occupied or not_held key.
 	Key string `json:"key,omitzero"`
 	// HolderRunID is the first run that holds an occupied key. It is absent if all holds
-	// have ended and only keep the key closed.
+	// have ended and only keep the key blocked.
 	HolderRunID string `json:"holder_run_id,omitzero"`
 	// Holders and Waiting describe an occupied key.
 	Holders []Hold  `json:"holders,omitzero"`

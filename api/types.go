@@ -75,7 +75,7 @@ type Hold struct {
 	Ref string `json:"ref,omitzero"`
 	// User owns the run. It is absent without a token.
 	User string `json:"user,omitzero"`
-	// RunID is empty if the hold has ended, and a lock delay or MinHold keeps the name closed.
+	// RunID is empty if the hold has ended, and a lock delay or MinHold keeps the name blocked.
 	RunID   string `json:"run_id,omitzero"`
 	Session string `json:"session,omitzero"`
 	Token   uint64 `json:"token"`
@@ -89,7 +89,7 @@ type Hold struct {
 	// ExpiresInMS is the rest of the session's lease. It is absent without a session, and
 	// if the leader did not answer.
 	ExpiresInMS *int64 `json:"expires_in_ms,omitzero"`
-	// Ended says how the last run's hold ended, if the name is closed.
+	// Ended says how the last run's hold ended, if the name is blocked.
 	Ended End `json:"ended,omitzero"`
 	// Limit and Slot are absent for references without a limit.
 	Limit uint32  `json:"limit,omitzero"`

@@ -51,7 +51,7 @@ type Config struct {
 	// TTL is how long the cluster keeps the locks of a client that it does not hear
 	// from: 1 s to 24 h. The default is DefaultTTL.
 	TTL time.Duration
-	// LockDelay is how long the locks stay closed to everybody after the session of the
+	// LockDelay is how long the locks stay blocked for every run after the session of the
 	// client has expired or an operator has broken them.
 	LockDelay time.Duration
 	// Margin is how long before the end of the lease the contexts of guards end, so

@@ -21,7 +21,7 @@
 //     looks at the context.
 //   - An operator breaks the lock, or another process acquires it with the same run id. The
 //     next holder has the lock at once, and the context ends a moment later. After a break,
-//     [Config.LockDelay] keeps the lock closed for a while.
+//     [Config.LockDelay] keeps the lock blocked for a while.
 //   - Another process releases the lock with the same run id, as "lockctl runs release"
 //     does. Here, too, the context ends a moment later.
 //

@@ -98,7 +98,7 @@ func KeepOnFailure(d time.Duration) Option {
 // BuildNumber, the lower one fails.
 func Latest() Option { return func(r *lockRequest) { r.latest = true } }
 
-// MinHold keeps an exclusive lock, or a slot, closed to every run until d after the grant, even if
+// MinHold keeps an exclusive lock, or a slot, blocked for every run until d after the grant, even if
 // it is released or this process dies. That includes a grant that comes as the call is cancelled.
 // d is at most 24 hours.
 func MinHold(d time.Duration) Option { return func(r *lockRequest) { r.minHold = d } }
