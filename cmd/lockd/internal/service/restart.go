@@ -45,6 +45,9 @@ const (
 // ErrNotRestarted says that the node's turn did not come in time.
 var ErrNotRestarted = errors.New("not restarted, and the old process is still running")
 
+// statusAdvice follows a wait for a leader.
+const statusAdvice = "'lockctl status' says what is wrong, and what to do"
+
 // Restart restarts the node that listens on the first live one of sockets, once the others can go on
 // without it. It returns nil when the node serves again, and reports on Stdout for what it waits. systemd
 // restarts the node if it manages the configuration c. Otherwise the node restarts itself.
@@ -62,6 +65,9 @@ func (s *Service) Restart(
 	asking, cancel := context.WithTimeout(ctx, requestTimeout)
 	if status, err := node.Status(asking); err == nil { // takeTurn reports a node that does not answer
 		fsync = slowestSync(status)
+		if status.Leader == nil { // the first attempt returns only when there is one, or the time is up
+			fmt.Fprintln(s.Stdout, "Waiting: this node knows no leader;", statusAdvice)
+		}
 	}
 	cancel()
 	patience := restartPatience + restartSyncs*fsync
@@ -156,10 +162,8 @@ func takeTurn(
 	_, err := node.KeyAcquire(ctx, api.KeyAcquire{
 		Key: restartKey, RunID: run, Limit: 1, TTL: api.Duration(ttl), Reason: "lockd restart",
 	})
-	if errors.Is(err, client.ErrOccupied) {
-		return fmt.Errorf("another node is restarting (lockctl why --key %s)", restartKey)
-	} else if err != nil {
-		return err
+	if err != nil {
+		return explainAcquire(err)
 	}
 	status, err := statusAfterTrials(ctx, node)
 	if err == nil {
@@ -173,6 +177,27 @@ func takeTurn(
 		found = append(found, checkCertificate())
 	}
 	return errors.Join(found...)
+}
+
+// explainAcquire says what to do about an error of the acquire of restartKey.
+func explainAcquire(err error) error {
+	refused, isRefused := errors.AsType[*client.Error](err)
+	switch {
+	case errors.Is(err, client.ErrOccupied):
+		text := fmt.Sprintf("another node is restarting (lockctl why --key %s)", restartKey)
+		if isRefused && len(refused.Problem.Holders) > 0 { // a killed restart leaves its hold for minutes
+			text += fmt.Sprintf(". Only if no other 'lockd restart' is running on any member: "+
+				"lockctl break --key %s --token %d --reason 'restart was killed'",
+				restartKey, refused.Problem.Holders[0].Token)
+		}
+		return errors.New(text)
+	case errors.Is(err, client.ErrFrozen): // the node advises a thaw, which a restart does not justify
+		return errors.New("the restored cluster grants no locks yet, so restarts cannot take turns; " +
+			"until it does, restart one node at a time, as with 'systemctl restart lockd'")
+	case errors.Is(err, client.ErrNoLeader):
+		return fmt.Errorf("%w\n%s", err, statusAdvice)
+	}
+	return err
 }
 
 // checkDispensable returns an error unless a majority is well without the node. The only voter has no
@@ -195,7 +220,8 @@ func checkDispensable(s *api.Status) error {
 		}
 	}
 	if voters > 1 && 2*others <= voters {
-		return fmt.Errorf("without %s there would be no majority; down or behind: %s",
+		return fmt.Errorf("without %s there would be no majority; down or behind: %s. "+
+			"Start lockd where it is stopped, as with 'systemctl start lockd'; 'lockctl status' says more",
 			s.Node, strings.Join(unwell, ", "))
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"lockd/api"
+	"lockd/client"
 )
 
 // threeVoters is what n1 reports of a cluster that is well.
@@ -29,6 +30,7 @@ func TestANodeRestartsOnlyIfTheOthersCanAcknowledgeTheNextEntry(t *testing.T) {
 		{"a slow disk", func(m *api.Member) { m.FsyncMS = 2000 }, ""},
 		{"no log yet", func(m *api.Member) { m.NotReady = "it is not receiving the leader's log yet" }, "behind: n3"},
 		{"a stall", func(m *api.Member) { m.NotReady, m.StalledMS = "its disk", 4000 }, "n3 (its disk has stalled)"},
+		{"down", func(m *api.Member) { m.Healthy = false }, "n3. Start lockd where it is stopped"},
 		{"0.1.0 without contact", func(m *api.Member) { m.LastContactMS = new(int64(1000)) }, "behind: n3"},
 		{"0.1.0 far behind", func(m *api.Member) { m.AppliedLag = 1001 }, "behind: n3"},
 	} {
@@ -37,6 +39,19 @@ func TestANodeRestartsOnlyIfTheOthersCanAcknowledgeTheNextEntry(t *testing.T) {
 		err := checkDispensable(s)
 		if (err == nil) != (c.refusal == "") || err != nil && !strings.Contains(err.Error(), c.refusal) {
 			t.Errorf("%s: %v, want %q", c.name, err, c.refusal)
+		}
+	}
+}
+
+func TestARestartThatGetsNoTurnNamesTheNextCommand(t *testing.T) {
+	for code, want := range map[api.Code]string{
+		api.CodeOccupied: "is running on any member: lockctl break --key lockd/restart --token 7 --reason",
+		api.CodeFrozen:   "one node at a time, as with 'systemctl restart lockd'",
+		api.CodeNoLeader: "'lockctl status'",
+	} {
+		refused := &client.Error{Problem: api.Problem{Code: code, Holders: []api.Hold{{Token: 7}}}}
+		if got := explainAcquire(refused).Error(); !strings.Contains(got, want) {
+			t.Errorf("%s: %q lacks %q", code, got, want)
 		}
 	}
 }
