@@ -100,6 +100,16 @@ func noLeader(s *api.Status) error {
 	return exit.With(exit.NoQuorum, errors.New(text))
 }
 
+// withQuorumRemedy adds what to do to err, if too few voters answer.
+func withQuorumRemedy(s *api.Status, err error) error {
+	if isMajority(s, answers) {
+		return err
+	}
+	return fmt.Errorf("%w. Start lockd where it is stopped (sudo systemctl start lockd), or repair the network. "+
+		"Only if most voters have lost their data, stop a node that has its data and run there: sudo lockd recover",
+		err)
+}
+
 func answers(m api.Member) bool { return m.Healthy }
 
 // countVoters returns how many voters meet the condition, and how many there are.

@@ -16,7 +16,7 @@ func SayVerdict(
 ) error {
 	healthy, voters := countVoters(s, api.Member.IsReady)
 	if !hasQuorum(s) {
-		return noLeader(s)
+		return withQuorumRemedy(s, noLeader(s))
 	}
 	problems := append(findProblems(s, DefaultThresholds), findAddressProblems(ctx, cluster, config, s)...)
 	for _, p := range problems {
