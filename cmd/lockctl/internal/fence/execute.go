@@ -113,7 +113,7 @@ func (f *Fence) awaitOlderJobs(ctx context.Context, claim Claim) error {
 			for _, j := range others {
 				j.wake()
 			}
-			f.Out.Say("waiting until this has stopped: %s", render.Joined(others, ", "))
+			f.Out.Say("waiting until this has stopped: %s", describe(others))
 		}
 		if f.isWaitOver() {
 			return f.occupied(others)
@@ -244,7 +244,7 @@ func (f *Fence) isWaitOver() bool { return !f.WaitUntil.IsZero() && time.Now().A
 
 func (f *Fence) occupied(jobs []job) error {
 	return exit.With(exit.Occupied,
-		fmt.Errorf("occupied: this still runs under %s: %s", render.Name(f.Name), render.Joined(jobs, ", ")))
+		fmt.Errorf("occupied: this still runs under %s: %s", render.Name(f.Name), describe(jobs)))
 }
 
 func (f *Fence) resetCommand() string {

@@ -10,12 +10,14 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
 
+	"lockd/cmd/lockctl/internal/render"
 	"lockd/cmd/lockctl/internal/supervise"
 )
 
@@ -37,7 +39,7 @@ func (j job) String() string {
 		account = u.Username
 	}
 	processes := supervise.DescribeJob(j.PID, j.path)
-	if errors.Is(syscall.Kill(j.PID, 0), syscall.ESRCH) {
+	if j.isOrphaned() {
 		return fmt.Sprintf("the children of %s with token %d (user %s): %s",
 			j.Program, j.Token, account, cmp.Or(processes, "processes that have "+j.path+" open"))
 	}
@@ -45,6 +47,18 @@ func (j job) String() string {
 		return fmt.Sprintf("%s of the job with token %d (user %s)", processes, j.Token, account)
 	}
 	return fmt.Sprintf("%s or its children with token %d (user %s, below pid %d)", j.Program, j.Token, account, j.PID)
+}
+
+// isOrphaned reports whether the job's lockctl has exited, and so cannot stop it for a higher token.
+func (j job) isOrphaned() bool { return errors.Is(syscall.Kill(j.PID, 0), syscall.ESRCH) }
+
+// describe lists jobs that are in the way, and says how to stop those whose lockctl has exited.
+func describe(jobs []job) string {
+	text := render.Joined(jobs, ", ")
+	if slices.ContainsFunc(jobs, job.isOrphaned) {
+		text += ". Their lockctl has exited; if they keep running and may be cut short, stop them with: kill PID"
+	}
+	return text
 }
 
 // wake continues the job's lockctl, which cannot notice a higher token while it is paused.
