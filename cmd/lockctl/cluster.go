@@ -6,6 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/health"
 )
 
@@ -23,7 +24,7 @@ func (a *app) leaderTransfer() *cli.Command {
 		BashComplete: a.complete(completeNodes),
 		Action: a.request(0, 1, func(ctx context.Context, r *request) error {
 			if err := r.cluster.LeaderTransfer(ctx, strings.Join(r.args, "")); err != nil {
-				return err
+				return advice.TransferFailed(err)
 			}
 			return a.printLeader(ctx, r)
 		}),

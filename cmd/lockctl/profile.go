@@ -81,7 +81,7 @@ func saveProfile(r *request, kind api.ProfileKind, duration time.Duration, path 
 		if statErr != nil {
 			_ = os.Remove(path) // the node's error matters more
 		}
-		return advice.ProfileFailed(err)
+		return advice.ProfileFailed(err, r.String("node"))
 	}
 	_, err = file.Write(profile.Bytes())
 	return errors.Join(err, file.Truncate(int64(profile.Len())), file.Close())

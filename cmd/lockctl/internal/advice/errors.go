@@ -31,6 +31,8 @@ func ExplainIn(command string, err error) string {
 	switch {
 	case isOwn && own.Code == exit.Usage:
 		return text + "\nTry: " + command + " --help"
+	case errors.Is(err, client.ErrNoLeader) && command == "lockctl leader transfer": // the old leader may still lead
+		return text + "\n\"lockctl status\" shows the leader, and the voters that are ready to take over."
 	case errors.Is(err, client.ErrNoLeader): // a node has answered, so the addresses are right
 		return text + "\nThe cluster has no leader. \"lockctl status\" shows which nodes are missing."
 	case errors.Is(err, syscall.ECONNREFUSED):
@@ -145,8 +147,19 @@ func refusedFlag(p *api.Problem) string {
 	return ""
 }
 
-// ProfileFailed adds what to do to an error of client.Profile.
-func ProfileFailed(err error) error {
+// TransferFailed adds what to do to an error of client.LeaderTransfer.
+func TransferFailed(err error) error {
+	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Problem.Code == api.CodeInvalidRequest {
+		return &explainedError{err, RefusalText(err) + "\n`lockctl status` lists the members"}
+	}
+	return err
+}
+
+// ProfileFailed adds what to do to an error of client.Profile for node, which may be empty.
+func ProfileFailed(err error, node string) error {
+	if errors.Is(err, client.ErrConfig) && node != "" {
+		return exit.Usagef("--node: %w; add --addr with the URL that `lockctl status` shows for it", err)
+	}
 	if errors.Is(err, client.ErrConfig) {
 		return exit.Usagef("--node: %w", err)
 	}
