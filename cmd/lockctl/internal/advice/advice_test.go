@@ -49,3 +49,19 @@ func TestAnErrorComesWithTheNextStep(t *testing.T) {
 		}
 	}
 }
+
+func TestARefusalNamesTheCommandThatEndsIt(t *testing.T) {
+	for code, want := range map[api.Code]string{
+		api.CodeDeadlock:         "lockctl lock release REF --run-id RUN",
+		api.CodeAlreadyWaiting:   "lockctl runs show RUN",
+		api.CodeLimitMismatch:    "lockctl key release KEY --run-id RUN",
+		api.CodeSessionNotFound:  "lockctl session open",
+		api.CodeTooManyFreezes:   "lockctl unfreeze REF --id ID",
+		api.CodeTooManyResources: "lockctl resource remove REF",
+		api.CodeUpgradeRefused:   "are lost: `lockctl member replace NAME`",
+	} {
+		if got := RefusalText(&client.Error{Problem: api.Problem{Code: code}}); !strings.Contains(got, want) {
+			t.Errorf("%q lacks %q", got, want)
+		}
+	}
+}

@@ -124,7 +124,27 @@ func RefusalText(err error) string {
 	case len(p.Cycle) > 0:
 		text = "waiting would close a cycle: " + strings.Join(p.Cycle, " -> ")
 	}
+	if step, found := nextSteps[p.Code]; found {
+		text += "\n" + step
+	}
 	return string(p.Code) + ": " + text
+}
+
+const releaseStep = "`lockctl runs show RUN` lists what a run holds and waits for. If it can do without a name: " +
+	"`lockctl lock release REF --run-id RUN` or `lockctl key release KEY --run-id RUN`"
+
+// nextSteps names the commands for the refusals whose detail only describes them.
+var nextSteps = map[api.Code]string{
+	api.CodeDeadlock:        releaseStep,
+	api.CodeAlreadyWaiting:  releaseStep,
+	api.CodeLimitMismatch:   releaseStep,
+	api.CodeSessionNotFound: "`lockctl session open --ttl DURATION` opens a new session",
+	api.CodeTooManyFreezes: "`lockctl freezes` lists them. Remove one that is no longer needed with " +
+		"`lockctl unfreeze REF --id ID`, or replace it with `lockctl freeze REF --id ID --reason TEXT`",
+	api.CodeTooManyResources: "`lockctl resource list` lists them. Remove those that are no longer in use with " +
+		"`lockctl resource remove REF...`",
+	api.CodeUpgradeRefused: "On that node, run `sudo systemctl start lockd` if it is stopped, or install the new " +
+		"build and run `sudo lockd restart`. Only if its machine or its data are lost: `lockctl member replace NAME`",
 }
 
 // refusedFlag returns the flag that an older node does not know, or that a newer one refuses until
