@@ -50,6 +50,9 @@ WITH_RACE = CGO_ENABLED=1 TESTFLAGS='-race -timeout 40m' $(RACE_TOOLCHAIN)
 SUITES = attack badnode clients compat disk e2e fault interop jobs load sdk sim slow virtual $(call by_length,lockctl)
 # The packages that do more with LENGTH=long or as root. CI runs them a second time.
 LONG_OR_ROOT = $(addprefix ./,$(sort $(dir $(shell git grep -lE 'testing.Short|os.Gete?uid' -- '*_test.go' ':!packaging'))))
+# ".ci/run system" takes those of the server, and ".ci/run" the others.
+LONG_OF_SERVER = $(filter ./cluster/% ./fsm/% ./gate/% ./transport/% ./test/levels/% ./test/placement/%,$(LONG_OR_ROOT))
+LONG_OF_OTHERS = $(filter-out $(LONG_OF_SERVER),$(LONG_OR_ROOT))
 # by_length returns its first argument if LENGTH is long, and else its second.
 by_length = $(if $(filter long,$(LENGTH)),$1,$2)
 $(if $(filter short long,$(LENGTH)),,$(error LENGTH is "$(LENGTH)": choose short or long))

@@ -28,7 +28,10 @@ func (c clone) runHalf(half string) (installed, steps []string) {
 	if !ok {
 		c.Fatalf(".ci/run %s begins with make %s, and not by installing its tools", half, calls[0])
 	}
-	return strings.Fields(suites), calls[1:]
+	if calls[1] != "build" {
+		c.Fatalf(".ci/run %s runs make %s before it has filled the build cache", half, calls[1])
+	}
+	return strings.Fields(suites), calls[2:]
 }
 
 // suitesBetween returns the rules of the Makefile's targets between two headings, by name.
@@ -58,6 +61,7 @@ func TestEverySuiteOfCIRunsInExactlyOneHalf(t *testing.T) {
 	}
 	suites := c.suitesBetween("Before you send a change", "Long suites that CI leaves out")
 	delete(suites, "deps")
+	delete(suites, "test") // the next test checks each of its packages
 	suites["readme"], suites["docs"] = "", ""
 	for name := range suites {
 		if runs[name] != 1 {
@@ -69,6 +73,26 @@ func TestEverySuiteOfCIRunsInExactlyOneHalf(t *testing.T) {
 		if !slices.ContainsFunc(quick, func(step string) bool { return targetOf(step) == name }) {
 			t.Errorf("a plain .ci/run leaves out %s", name)
 		}
+	}
+}
+
+func TestEachPackageWithLongTestsRunsInExactlyOneHalf(t *testing.T) {
+	c := newCIClone(t)
+	expand := func(text string) []string {
+		return strings.Fields(c.succeeds(`make -s -C "$ROOT" --eval 'expand: ; @echo ` + text + `' expand`))
+	}
+	var got []string
+	for _, half := range []string{"", "system"} {
+		_, steps := c.runHalf(half)
+		for _, step := range steps {
+			if packages, found := strings.CutPrefix(step, "test LENGTH=long PACKAGES="); found {
+				got = append(got, expand(packages)...)
+			}
+		}
+	}
+	slices.Sort(got)
+	if want := expand("$(LONG_OR_ROOT)"); len(want) == 0 || !slices.Equal(got, want) {
+		t.Errorf("the halves run the long tests of %v, want %v", got, want)
 	}
 }
 
@@ -124,7 +148,7 @@ func TestAFailedStepFailsItsHalfAndTheOtherStepsStillRun(t *testing.T) {
 		for _, step := range slices.DeleteFunc(slices.Clone(steps), func(s string) bool { return s == "readme" }) {
 			c.write(".git/"+targetOf(step), "")
 			c.fails(runCI+half, "== make "+step+": FAILED")
-			if calls := c.ran(); strings.Count(calls, ", ") != len(steps) {
+			if calls := c.ran(); strings.Count(calls, ", ") != len(steps)+1 {
 				t.Errorf("after %s failed, .ci/run %s ran only: %s", step, half, calls)
 			}
 			c.succeeds("rm .git/" + targetOf(step))

@@ -241,7 +241,7 @@ func TestAReleaseDeletesTheSavedResults(t *testing.T) {
 	}
 	c.succeeds("git add -A && git commit -q -m versions && make release-check SUITE=patch")
 	c.succeeds("scripts/release-check save && test -e .ci/passed.txt")
-	c.fails(`PATH="$PWD/.git/bin:$PATH" scripts/release 0.1.1`, "the release is committed")
+	c.fails(`NO_SKIPS=1 PATH="$PWD/.git/bin:$PATH" scripts/release 0.1.1`, "the release is committed")
 	if got := c.succeeds("git log -1 --format=%s; git ls-tree --name-only HEAD:.ci"); got != "release: 0.1.1\nrun\n" {
 		t.Errorf("the last commit and its files in .ci are:\n%s", got)
 	}
