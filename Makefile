@@ -125,7 +125,7 @@ compat: ## check that no promised name, flag, route or metric has gone
 deps: ## install the tools of all suites on Debian (SUITE=e2e: of one); it starts no service
 	@scripts/deps install $(SUITE)
 
-##+ Suites that CI runs, too
+##+ Suites that CI runs, too, in ".ci/run" or ".ci/run system"
 
 e2e: LENGTH = short
 e2e: ## test real nodes, lockctl and the Go client, and run the examples of the manual (LENGTH=long: every wrong step and crash, as root)
