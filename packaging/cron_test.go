@@ -37,9 +37,11 @@ func testBackupCrontab(m *machine, crontab string) {
 	m.run("lockctl resource set jobs/backup --expect 26h")
 	const hasSucceeded = `lockctl resource list jobs -o json | jq '.resources[0] | has("succeeded_at")'`
 
+	m.run("echo yesterday >~app/db.sql")
 	m.writeProgram("dump", "echo failed >>ran; exit 3")
 	m.cronAt("02:00")
 	m.prints("cat ~app/{ran,mail}", "failed")
+	m.prints("cat ~app/db.sql", "yesterday")
 	m.prints(hasSucceeded, "false")
 
 	m.writeProgram("dump", "echo done >>ran; echo data")

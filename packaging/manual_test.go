@@ -17,7 +17,7 @@ type exampleTests map[string]func(m *machine, block string)
 
 // examples lists every crontab and systemd unit of the manual.
 var examples = map[example]exampleTests{
-	{"docs/lockctl/once.md", "dump >db.sql"}:   {"backup": testBackupCrontab},
+	{"docs/lockctl/once.md", "db.new db.sql"}:  {"backup": testBackupCrontab},
 	{"docs/lockctl/once.md", "jobs/invoices"}:  {"invoices": testInvoicesCrontab},
 	{"docs/lockctl/freeze.md", "--id weekend"}: {"freeze": testFreezeCrontab},
 	{"docs/recipes/leader.md", "[Service]"}:    {"leader": testLeaderUnit},

@@ -97,9 +97,11 @@ func (a *app) breakHold(ctx context.Context, c *cli.Context, cluster *client.Cli
 		token = n.Holders[0].Token
 	}
 	for _, h := range render.Shown(n.Holders) {
-		isMeant := h.Token == token || !c.IsSet("token")
-		if isMeant && advice.RunsAtMostOnce(h) {
-			a.out.Say("%s", advice.BreakCancelsMinHold(h))
+		if c.IsSet("token") && h.Token != token {
+			continue
+		}
+		for _, note := range advice.BeforeBreak(reading, cluster, n, h) {
+			a.out.Say("%s", note)
 		}
 	}
 	if !c.IsSet("token") {

@@ -93,7 +93,7 @@ give an interactive program a --ttl of twice as long as you may be away.
 
   lockctl run --ttl 2m prod/db -- ./migrate.sh
   lockctl run --ttl 2m -n --reason nightly jobs/backup -- backup --full || exit
-  lockctl run --ttl 2m -n -E 0 --min-hold 12h --until-success jobs/backup -- sh -c 'dump >db.sql'
+  lockctl run --ttl 2m -n -E 0 --min-hold 12h --until-success jobs/backup -- sh -c 'dump >db.new && mv db.new db.sql'
   lockctl run --ttl 2m --keep-on-failure 4h prod/db -- ./migrate.sh
   lockctl run --ttl 2m --through prod --reason INC-7 prod/shop -- ./hotfix.sh
   lockctl run --limit 3 build-slots -- make all

@@ -32,15 +32,15 @@ func programs(pairs ...string) string {
 	return script
 }
 
-func TestASkippedAttemptLeavesTheBackupAlone(t *testing.T) {
+func TestAFailedOrSkippedAttemptLeavesTheBackupAlone(t *testing.T) {
 	line := cronLine(t, "jobs/backup")
-	if !strings.Contains(line, ">db.sql") {
+	if !strings.Contains(line, "dump >") {
 		t.Fatalf("the recipe shows no redirection: %s", line)
 	}
-	script := programs("dump", "exit 3") + line + "; echo $?\n" +
+	script := programs("dump", "exit 3") + "echo yesterday >db.sql; " + line + "; echo $?; cat db.sql\n" +
 		programs("dump", "echo data; echo ran >>runs") +
 		"for hour in 3 4 5; do " + line + " 2>>mail; echo $?; done; cat db.sql runs; grep -c . mail"
-	runSteps(t, real.Start(t, binaries, 1), shellCheck(script, "3\n0\n0\n0\ndata\nran\n1"))
+	runSteps(t, real.Start(t, binaries, 1), shellCheck(script, "3\nyesterday\n0\n0\n0\ndata\nran\n1"))
 }
 
 func TestThreeMachinesSendTheInvoicesOnce(t *testing.T) {

@@ -78,6 +78,11 @@ func TestOldestFirstFindsAHungJobAndPutsBlockedNamesLast(t *testing.T) {
 			}
 			time.Sleep(time.Second)
 		}
+		var slots api.Overview
+		ci.get("/v1/overview?search=slots").is(200).read(&slots)
+		if holder := slots.Names[0].Holder; holder.RunID == "" {
+			t.Errorf("a blocked slot hides the job that is running: %+v", holder)
+		}
 		const rest = " deploy:1:0:0 slots:2:0:0 zebra:1:0:0 blocked:1:0:0 "
 		for query, want := range map[string]string{
 			"order=oldest&pools=true": "6 jobs:0:0:0" + rest + "done:0:0:0",

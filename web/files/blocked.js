@@ -20,14 +20,15 @@ export function blockedFacts(hold, endings) {
 function result(hold, ending) {
   if (ending?.failure) return h("b", { class: "bad" }, "failed: ", text(ending.failure));
   if (hold.ended === "closed") return "stopped without a result";
-  return h("b", { class: hold.ended !== "released" && "warn" }, finished(hold));
+  if (hold.ended === "released") return ending ? "no failure was reported" : "not in the history any more";
+  return h("b", { class: "warn" }, finished(hold));
 }
 
 export function askToUnblock(name, hold, endings) {
   ask({
     title: ["Unblock ", path(nameText(name)), "?"],
     facts: [blockedFacts(hold, endings), h("p", {}, "The job can then run again. A waiting run starts at once.")],
-    fields: reasonField("Your reason, for the history of the lock"),
+    fields: reasonField("Your reason, for the list of breaks"),
     confirm: "Unblock", gone: "This name has already been unblocked.",
     async act({ reason }) {
       await send("POST", `${pathOf(name)}/break`, { ...name, token: hold.token, reason });

@@ -60,7 +60,7 @@ func remedyText(ctx context.Context, cluster *client.Client, p *api.Problem, tre
 		}
 	}
 	lines := append(UnfreezeRemedies(freezes), Remedies(ctx, cluster, holds)...)
-	const why = "to see who is ahead, and how to go first: lockctl why "
+	const why = "with break permission, --first --reason WHY goes ahead of the queue. This shows the queue: lockctl why "
 	switch {
 	case len(lines) > 0:
 	case p.Key != "":

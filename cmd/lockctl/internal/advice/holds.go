@@ -102,6 +102,16 @@ func ReleaseCommand(k locks.Kind, run string, names ...string) string {
 	return "lockctl " + render.QuotedWords(append(append(words, names...), "--run-id", run))
 }
 
+// ReleaseHoldCommand is ReleaseCommand for h alone. It does not stop a retry that has taken the hold over since.
+func ReleaseHoldCommand(n *locks.Entry, h api.Hold) string {
+	group := "lock"
+	if n.Kind == locks.Key {
+		group = "key"
+	}
+	words := []string{group, "release", n.Name, "--run-id", h.RunID, "--token", render.Token(h.Token)}
+	return "lockctl " + render.QuotedWords(words)
+}
+
 // LiftCommand returns the command with which a user who has the rule break ends a persistent hold.
 func LiftCommand(k locks.Kind, name string, h api.Hold) string {
 	return ReleaseCommand(k, h.RunID, name) + " --user " + render.Pasteable(cmp.Or(h.User, api.UserNobody))

@@ -1,6 +1,7 @@
 package advice
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -53,52 +54,72 @@ func entryOf(h api.NamedHold) *locks.Entry {
 }
 
 // unblockLines is for a hold that has ended, and keeps its name blocked.
-func unblockLines(ctx context.Context, cluster *client.Client, h api.NamedHold) (lines []string) {
+func unblockLines(ctx context.Context, cluster *client.Client, h api.NamedHold) []string {
+	lines := lastRunLines(ctx, cluster, h)
+	if h.MinHoldUntil.IsZero() {
+		return lines
+	}
+	return append(lines, "with break permission, this unblocks it: "+BreakCommand(entryOf(h), h.Hold, "WHY"),
+		"repeat the job with "+MinHoldFlags(h.Hold)+", or a later attempt runs it once more")
+}
+
+// lastRunLines says how the run of a hold that has ended went, if the cluster tells.
+func lastRunLines(ctx context.Context, cluster *client.Client, h api.NamedHold) (lines []string) {
 	n := entryOf(h)
 	if e, found := n.Kind.Ending(ctx, cluster, n.Name, h.Token); found {
 		lines = append(lines, fmt.Sprintf("the last run of %s, %s, %s", render.Name(n.Name), e.RunID, render.Ending(e)))
 	}
 	if h.MinHoldUntil.IsZero() {
-		return append(lines, "a lock delay expires within a minute, and no command shortens it")
+		lines = append(lines, "a lock delay expires within a minute, and no command shortens it")
 	}
-	return append(lines, "with break permission, this unblocks it: "+BreakCommand(n, h.Hold, "WHY"))
+	return lines
+}
+
+// MinHoldFlags returns the flags with which the job of h has asked for its min-hold.
+func MinHoldFlags(h api.Hold) string {
+	flags := "--min-hold " + render.Span(h.MinHoldUntil.Sub(h.AcquiredAt).Milliseconds())
+	if h.UntilSuccess {
+		flags += " --until-success"
+	}
+	return flags
 }
 
 // releaseLine is for a persistent hold.
 func releaseLine(ctx context.Context, cluster *client.Client, h api.NamedHold) string {
 	n := entryOf(h)
-	release := "this releases it: " + ReleaseCommand(n.Kind, h.RunID, n.Name)
+	retry, release := "a retry", "this releases it: "+ReleaseHoldCommand(n, h.Hold)
 	if isOfAnotherUser(ctx, cluster, h.Hold) {
+		retry += " by user " + cmp.Or(h.User, api.UserNobody)
 		release = "this releases it, with break permission: " + LiftCommand(n.Kind, n.Name, h.Hold)
 	}
 	if h.Kept && h.Failure != "" {
-		return fmt.Sprintf("a retry with --run-id %s takes it over. After a repair, %s",
-			render.Pasteable(h.RunID), release)
+		return fmt.Sprintf("%s with --run-id %s takes it over. After a repair, %s",
+			retry, render.Pasteable(h.RunID), release)
 	}
 	return fmt.Sprintf("if run %s no longer needs its hold, %s", h.RunID, release)
 }
 
 // runningLines is for a hold under which a job is at work.
-func runningLines(h api.NamedHold) (lines []string) {
-	if !h.MinHoldUntil.IsZero() {
-		when := "when run " + h.RunID + " ends"
-		if h.UntilSuccess {
-			when = "if run " + h.RunID + " succeeds"
-		}
-		lines = append(lines, when+", its min-hold keeps the name blocked until "+render.Time(h.MinHoldUntil))
+func runningLines(h api.NamedHold) []string {
+	n, hangs := entryOf(h), "if run "+h.RunID+" hangs, stop it on its host. As a last resort, with break permission: "
+	if h.MinHoldUntil.IsZero() {
+		return []string{hangs + BreakCommand(n, h.Hold, "WHY")}
 	}
-	resort := "As a last resort"
-	if RunsAtMostOnce(h.Hold) {
-		resort += ", which lets the job run again"
+	when := "when run " + h.RunID + " ends"
+	if h.UntilSuccess {
+		when = "if run " + h.RunID + " succeeds"
 	}
-	return append(lines, fmt.Sprintf("if run %s hangs, stop it on its host. %s: %s",
-		h.RunID, resort, BreakCommand(entryOf(h), h.Hold, "WHY")))
+	// The token outlasts the job, and would then unblock the name. Without it, break shows the state and asks.
+	return []string{
+		when + ", its min-hold keeps the name blocked until " + render.Time(h.MinHoldUntil),
+		hangs + "lockctl break " + n.Kind.Flag() + render.Pasteable(n.Name) + " --reason WHY",
+	}
 }
 
 // UnfreezeRemedies says how to remove the first freezes.
 func UnfreezeRemedies(freezes []api.Freeze) (lines []string) {
 	for _, f := range freezes {
-		line := "when work may resume: " + UnfreezeCommand(f)
+		line := "when work may resume, with break permission: " + UnfreezeCommand(f)
 		if !slices.Contains(lines, line) && len(lines) < maxRemedies {
 			lines = append(lines, line)
 		}
@@ -111,8 +132,23 @@ func RunsAtMostOnce(h api.Hold) bool {
 	return h.RunID != "" && !h.MinHoldUntil.IsZero() && !h.UntilSuccess
 }
 
-// BreakCancelsMinHold warns of the break of a hold that RunsAtMostOnce.
-func BreakCancelsMinHold(h api.Hold) string {
-	return fmt.Sprintf("warning: breaking run %s also cancels its --min-hold, so the job can run again before %s",
-		h.RunID, render.Time(h.MinHoldUntil))
+// BeforeBreak says what a person must know about the min-hold or the lock delay of h, before it is broken.
+func BeforeBreak(ctx context.Context, cluster *client.Client, n *locks.Entry, h api.Hold) (notes []string) {
+	if RunsAtMostOnce(h) {
+		return []string{fmt.Sprintf(
+			"warning: breaking run %s also cancels its --min-hold, so the job can run again before %s",
+			h.RunID, render.Time(h.MinHoldUntil))}
+	}
+	if h.RunID != "" {
+		return nil
+	}
+	notes = lastRunLines(ctx, cluster, n.Kind.Named(n.Name, h))
+	switch {
+	case h.MinHoldUntil.IsZero():
+	case n.WaiterCount > 0:
+		notes = append(notes, "once it is unblocked, the job can run again. A waiting run starts at once")
+	default:
+		notes = append(notes, "once it is unblocked, the job can run again")
+	}
+	return notes
 }

@@ -46,7 +46,7 @@ func Ending(e api.Ending) string {
 	case e.End == api.WasClosed:
 		return "stopped" + at + " without a result"
 	}
-	return "finished" + at + " and reported no failure"
+	return "ended" + at + ", and no failure was reported" // the history does not tell a success from a release by hand
 }
 
 // Taken says who has broken a hold and why, or else how it has ended, as in "the lock was broken".

@@ -65,7 +65,7 @@ func (e *Explanation) blockedFacts(h api.Hold) [][2]string {
 	}
 }
 
-// unblockSteps says how to end each min-hold on the name, or on a tree above it.
+// unblockSteps says how to end each min-hold on the name, on a tree above it, or on the resources of a group.
 func (e *Explanation) unblockSteps() (steps []Step) {
 	add := func(n *locks.Entry, h api.Hold) {
 		if hasEnded(h) && !h.MinHoldUntil.IsZero() {
@@ -78,7 +78,14 @@ func (e *Explanation) unblockSteps() (steps []Step) {
 	for _, h := range render.Shown(e.CoveredBy) {
 		add(&locks.Entry{Kind: locks.Reference, Name: h.Ref}, h.Hold)
 	}
-	return steps
+	if e.isGroup() {
+		for _, x := range render.Shown(e.Resources.Resources) {
+			if isBlocked(x) {
+				add(&locks.Entry{Kind: locks.Reference, Name: x.Holders[0].Ref}, x.Holders[0].Hold)
+			}
+		}
+	}
+	return slices.Compact(steps)
 }
 
 // blockedNames reads the first ended holds that are in the way of r. It leaves out what it cannot read.

@@ -249,7 +249,9 @@ func (e *Explanation) Steps() []Step {
 	case e.isBlockedOnlyByRestore():
 		return []Step{{"lockctl status", "see whether grants have begun"}}
 	case e.isGroup():
-		return []Step{{"lockctl run --select " + name + " -- CMD", "get one of them"}, {"lockctl resource list " + name, "see all"}}
+		return append([]Step{
+			{"lockctl run --select " + name + " -- CMD", "get one of them"}, {"lockctl resource list " + name, "see all"},
+		}, e.unblockSteps()...)
 	case e.InUseBelow > 0:
 		return []Step{take, {"lockctl list " + render.Pasteable(e.Name+"/"), "see what is in use below it"}}
 	case e.State == "free":
@@ -263,7 +265,7 @@ func (e *Explanation) Steps() []Step {
 	all = slices.Concat(all, e.freezeSteps(), e.unblockSteps())
 	for _, h := range render.Shown(e.Holders) {
 		if h.Kept {
-			command := advice.ReleaseCommand(e.Kind, h.RunID, e.Name)
+			command := advice.ReleaseHoldCommand(e.Entry, h)
 			all = append(all, Step{command, "release it after a repair, as its user"})
 		}
 		if h.Kept && h.User != "" {
@@ -310,12 +312,17 @@ func effectOfBreak(h api.Hold) string {
 
 // runStep returns the step that takes a name which is in use.
 func (e *Explanation) runStep() Step {
-	command := "lockctl run " + e.Kind.Flag() + render.Pasteable(e.Name) + " -- CMD"
-	if e.Kind == locks.Reference && e.Limit > 1 {
-		command = fmt.Sprintf("lockctl run --limit %d %s -- CMD", e.Limit, render.Pasteable(e.Name))
-		if e.HolderCount < int(e.Limit) && e.WaiterCount+len(e.Above)+len(e.CoveredBy)+len(e.Freezes) == 0 {
-			return Step{command, "take a free slot"}
-		}
+	flags := e.Kind.Flag()
+	if e.Limit > 1 {
+		flags += fmt.Sprintf("--limit %d ", e.Limit)
+	}
+	// Without its min-hold, a repeated job would leave the name free for one more attempt.
+	if i := slices.IndexFunc(e.Holders, func(h api.Hold) bool { return !h.MinHoldUntil.IsZero() }); i >= 0 {
+		flags += advice.MinHoldFlags(e.Holders[i]) + " "
+	}
+	command := "lockctl run " + flags + render.Pasteable(e.Name) + " -- CMD"
+	if e.HolderCount < int(e.Limit) && e.WaiterCount+len(e.Above)+len(e.CoveredBy)+len(e.Freezes) == 0 {
+		return Step{command, "take a free slot"}
 	}
 	return Step{command, fmt.Sprintf("wait for it, in place %d of the queue", e.WaiterCount+1)}
 }
