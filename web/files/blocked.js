@@ -27,7 +27,8 @@ function result(hold, ending) {
 export function askToUnblock(name, hold, endings) {
   ask({
     title: ["Unblock ", path(nameText(name)), "?"],
-    facts: [blockedFacts(hold, endings), h("p", {}, "The job can then run again. A waiting run starts at once.")],
+    facts: [blockedFacts(hold, endings), h("p", {}, "The job can then run again. A waiting run starts at once. ",
+      "Repeat the job with its min-hold, or a later attempt runs it once more.")],
     fields: reasonField("Your reason, for the list of breaks"),
     confirm: "Unblock", gone: "This name has already been unblocked.",
     async act({ reason }) {

@@ -46,8 +46,8 @@ func TestTheFirstScreenShowsWhatNeedsAPerson(t *testing.T) {
 	b.sees("#banner", "^n3 is down")
 	b.sees("#attention", `^Frozen prod https.*INC-7 .* Kept after a failure lab/phone-08 the device is `+
 		`offline · main .* Lost in the last hour (\S+ expired,? ){3}`)
-	b.sees("#list tbody",
-		`^lab a pool of 12 0 free · 10 in use · 2 out of service 5 first for \d+ s prod/api frozen with prod`)
+	b.sees("#list tbody", `^lab a pool of 12 0 free · 10 in use · 2 out of service \d+ s lab/phone-08 `+
+		`5 first for \d+ s prod/api frozen with prod`)
 	b.look("lab")
 	for _, size := range [][2]int64{{1280, 720}, {375, 667}} {
 		run(b, chromedp.EmulateViewport(size[0], size[1]))
