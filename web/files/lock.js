@@ -192,7 +192,8 @@ function missingRights({ key, ref, holder_count, waiter_count }, status, mayLock
     ref && !mayBreak && hasLevel4(status) && ["To freeze or unfreeze it, you need ", rule("break"), ". "],
     ref && mayBreak && !hasLevel4(status) && needsLevel4(status),
     !mayBreak && holder_count + waiter_count > 0 &&
-      ["To break a hold, unblock the name or take a waiter out of the queue, you need a rule such as ", rule("break"), "."],
+      ["To break a hold, unblock the name or take a waiter out of the queue, you need a rule such as ",
+        rule("break"), "."],
     mayBreak && waiter_count > 0 && !hasLevel2(status) &&
       ["Taking a waiter out of the queue needs ", h("code", {}, "lockctl upgrade finish"), "."],
   ];

@@ -62,8 +62,8 @@ function row(resource, status, access) {
   return resourceRow(ref,
     h("td", {}, h("b", { class: resource.failing ? "bad" : state }, states[state]), freezeLines(resource),
       hold && h("div", { class: "sub whole" }, joined(
-        hold.ref !== ref && ["with all of ", path(hold.ref)], hold.run_id ? program(hold) : blockedUntil(hold), hold.user,
-        ownReason(hold), hold.failure && ["failed: ", text(hold.failure)],
+        hold.ref !== ref && ["with all of ", path(hold.ref)], hold.run_id ? program(hold) : blockedUntil(hold),
+        hold.user, ownReason(hold), hold.failure && ["failed: ", text(hold.failure)],
         hold.ends_at && `${timeLeft(hold.ends_at)} left`)),
       trackRecord(resource)),
     h("td", {}, labelList(resource)),

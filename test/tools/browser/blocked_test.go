@@ -40,7 +40,8 @@ func TestOldestFirstBeginsWithAHungJob(t *testing.T) {
 		n.start(fmt.Sprint("deploy-", i), "ci", "")
 	}
 	b.open(n.url + "/#order=oldest")
-	b.sees("#list tbody", "^jobs 1 job 1 running 7 h jobs/invoices 0 deploy-.* finished finished blocked until [^·]* 0$")
+	b.sees("#list tbody", "^jobs 1 job 1 running 7 h jobs/invoices 0 deploy-.* "+
+		"finished finished blocked until [^·]* 0$")
 	b.look("oldest")
 
 	b.show("ref=jobs/invoices")

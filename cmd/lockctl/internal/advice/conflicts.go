@@ -40,7 +40,8 @@ func Occupied(ctx context.Context, cluster *client.Client, err error, tree bool)
 	if len(p.Conflicts) > 0 && len(p.Conflicts[0].Holders) == 0 {
 		text += queueHint(ctx, cluster, p.Conflicts[0].Ref)
 	}
-	return &explainedError{err, string(p.Code) + ": " + text + hotfixHint(p.Conflicts) + remedyText(ctx, cluster, p, tree)}
+	text += hotfixHint(p.Conflicts) + remedyText(ctx, cluster, p, tree)
+	return &explainedError{err, string(p.Code) + ": " + text}
 }
 
 // remedyText says, in new lines, how to remove what p lists as being in the way.

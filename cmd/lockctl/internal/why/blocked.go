@@ -69,7 +69,8 @@ func (e *Explanation) blockedFacts(h api.Hold) [][2]string {
 func (e *Explanation) unblockSteps() (steps []Step) {
 	add := func(n *locks.Entry, h api.Hold) {
 		if hasEnded(h) && !h.MinHoldUntil.IsZero() {
-			steps = append(steps, Step{advice.BreakCommand(n, h, "WHY"), "unblock it now, so that the job can run again"})
+			command := advice.BreakCommand(n, h, "WHY")
+			steps = append(steps, Step{command, "unblock it now, so that the job can run again"})
 		}
 	}
 	for _, h := range render.Shown(e.Holders) {

@@ -250,7 +250,8 @@ func (e *Explanation) Steps() []Step {
 		return []Step{{"lockctl status", "see whether grants have begun"}}
 	case e.isGroup():
 		return append([]Step{
-			{"lockctl run --select " + name + " -- CMD", "get one of them"}, {"lockctl resource list " + name, "see all"},
+			{"lockctl run --select " + name + " -- CMD", "get one of them"},
+			{"lockctl resource list " + name, "see all"},
 		}, e.unblockSteps()...)
 	case e.InUseBelow > 0:
 		return []Step{take, {"lockctl list " + render.Pasteable(e.Name+"/"), "see what is in use below it"}}
