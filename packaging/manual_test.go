@@ -17,11 +17,11 @@ type exampleTests map[string]func(m *machine, block string)
 
 // examples lists every crontab and systemd unit of the manual.
 var examples = map[example]exampleTests{
-	{"docs/lockctl/once.md", "db.new db.sql"}:  {"backup": testBackupCrontab},
-	{"docs/lockctl/once.md", "jobs/invoices"}:  {"invoices": testInvoicesCrontab},
-	{"docs/lockctl/freeze.md", "--id weekend"}: {"freeze": testFreezeCrontab},
-	{"docs/recipes/leader.md", "[Service]"}:    {"leader": testLeaderUnit},
-	{"docs/recipes/chat.md", "[Service]"}:      {"chat": testChatUnit},
+	{"docs/lockctl/once.md", "db.new db.sql"}:   {"backup": testBackupCrontab},
+	{"docs/lockctl/once.md", "prepare && send"}: {"invoices": testInvoicesCrontab},
+	{"docs/lockctl/freeze.md", "--id weekend"}:  {"freeze": testFreezeCrontab},
+	{"docs/recipes/leader.md", "[Service]"}:     {"leader": testLeaderUnit},
+	{"docs/recipes/chat.md", "[Service]"}:       {"chat": testChatUnit},
 	{rebootPage, "[Service]"}: {
 		"reboot-crash":      testRebootWithACrash,
 		"reboot-crash-loop": testRebootWithACrashLoop,
