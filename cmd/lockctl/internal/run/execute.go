@@ -354,7 +354,8 @@ func (x *execution) awaitEnd(process *supervise.Process) endReason {
 				return lockLost
 			}
 			// The explanation asks the cluster, which must not delay --max-hold.
-			x.explaining.Go(func() { x.sayLoss("the lock was lost, but "+x.Command[0]+" continues", x.guard.Err(), "") })
+			what := "the lock was lost, but " + x.Command[0] + " continues"
+			x.explaining.Go(func() { x.sayLoss(what, x.guard.Err(), "") })
 			lost = nil
 		}
 	}

@@ -45,7 +45,10 @@ func (x *execution) acquire(ctx context.Context) (*client.Guard, error) {
 	case errors.Is(err, client.ErrInvalidRequest) && ok:
 		return nil, exit.Usagef("%s", advice.RefusalText(err))
 	case ok && exit.Code(ctx, err) == exit.Refused: // 1 could be CMD's exit code
-		return nil, exit.With(exit.Failed, errors.New(advice.RefusalText(err)))
+		if !errors.Is(err, client.ErrSessionNotFound) { // its advice is for scripts that open their own session
+			err = errors.New(advice.RefusalText(err))
+		}
+		return nil, exit.With(exit.Failed, err)
 	case errors.As(context.Cause(ctx), new(exit.Interrupted)):
 		return nil, context.Cause(ctx) // the end of the session withdraws the request
 	case errors.Is(err, client.ErrLeaseExpired), errors.Is(err, joblease.ErrPaused): // only --latest gives up
