@@ -19,6 +19,7 @@ export function blockedFacts(hold, endings) {
 
 function result(hold, ending) {
   if (ending?.failure) return h("b", { class: "bad" }, "failed: ", text(ending.failure));
+  if (hold.until_success && hold.min_hold_until) return h("b", { class: "good" }, "succeeded");
   if (hold.ended === "closed") return "stopped without a result";
   if (hold.ended === "released") return ending ? "no failure was reported" : "not in the history any more";
   return h("b", { class: "warn" }, finished(hold));

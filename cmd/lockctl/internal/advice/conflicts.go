@@ -145,12 +145,13 @@ func whyKept(ctx context.Context, cluster *client.Client, run string, give api.L
 			return "it was " + render.Taken(e)
 		}
 	}
+	hasOtherToken := func(h api.Hold) bool { return h.RunID == run && h.Token != give.Token }
 	switch {
 	case !slices.Contains(p.Refs, state.Ref):
 		return "a run releases everything that you name or nothing, so " + run + " still has it"
 	case err != nil:
 		return "run " + run + " does not hold it"
-	case slices.ContainsFunc(state.Holders, func(h api.Hold) bool { return h.RunID == run }) && give.Token != 0:
+	case slices.ContainsFunc(state.Holders, hasOtherToken) && give.Token != 0:
 		return fmt.Sprintf("run %s holds it with a token other than %d", run, give.Token)
 	case len(state.Holders) > 0 && state.Holders[0].RunID == "":
 		lines := unblockLines(ctx, cluster, locks.Reference.Named(state.Ref, state.Holders[0]))

@@ -60,14 +60,20 @@ func unblockLines(ctx context.Context, cluster *client.Client, h api.NamedHold) 
 		return lines
 	}
 	return append(lines, "with break permission, this unblocks it: "+BreakCommand(entryOf(h), h.Hold, "WHY"),
-		"repeat the job with "+MinHoldFlags(h.Hold)+", or a later attempt runs it once more")
+		minHoldNote(h.Hold))
+}
+
+// minHoldNote is for a person who is about to repeat the job of h, or whose repeat is already waiting.
+func minHoldNote(h api.Hold) string {
+	return "a run without " + MinHoldFlags(h) + " then leaves the name free, so a later attempt repeats the job"
 }
 
 // lastRunLines says how the run of a hold that has ended went, if the cluster tells.
 func lastRunLines(ctx context.Context, cluster *client.Client, h api.NamedHold) (lines []string) {
 	n := entryOf(h)
 	if e, found := n.Kind.Ending(ctx, cluster, n.Name, h.Token); found {
-		lines = append(lines, fmt.Sprintf("the last run of %s, %s, %s", render.Name(n.Name), e.RunID, render.Ending(e)))
+		result := render.LastRun(h.Hold, e)
+		lines = append(lines, fmt.Sprintf("the last run of %s, %s, %s", render.Name(n.Name), e.RunID, result))
 	}
 	if h.MinHoldUntil.IsZero() {
 		lines = append(lines, "a lock delay expires within a minute, and no command shortens it")
@@ -143,12 +149,12 @@ func BeforeBreak(ctx context.Context, cluster *client.Client, n *locks.Entry, h 
 		return nil
 	}
 	notes = lastRunLines(ctx, cluster, n.Kind.Named(n.Name, h))
-	switch {
-	case h.MinHoldUntil.IsZero():
-	case n.WaiterCount > 0:
-		notes = append(notes, "once it is unblocked, the job can run again. A waiting run starts at once")
-	default:
-		notes = append(notes, "once it is unblocked, the job can run again")
+	if h.MinHoldUntil.IsZero() {
+		return notes
 	}
-	return notes
+	effect := "once it is unblocked, the job can run again"
+	if n.WaiterCount > 0 {
+		effect += ". A waiting run starts at once"
+	}
+	return append(notes, effect, minHoldNote(h))
 }

@@ -33,6 +33,14 @@ func (t *Table) RewordIfBlocked(h api.Hold) {
 	t.Reword("HELD", BlockedInBrief(h))
 }
 
+// LastRun is Ending for the hold h, which keeps its name blocked. With until_success, only a success does that.
+func LastRun(h api.Hold, e api.Ending) string {
+	if h.UntilSuccess && !h.MinHoldUntil.IsZero() {
+		return "succeeded at " + Time(e.EndedAt)
+	}
+	return Ending(e)
+}
+
 // Ending says what has happened to the run of a hold, as in "run 7 failed at 03:00".
 func Ending(e api.Ending) string {
 	at := " at " + Time(e.EndedAt)

@@ -41,7 +41,7 @@ func (e *Explanation) lastRun(h api.Hold) string {
 	if i < 0 {
 		return ""
 	}
-	return e.endings[i].RunID + " " + render.Ending(e.endings[i])
+	return e.endings[i].RunID + " " + render.LastRun(h, e.endings[i])
 }
 
 // lastTrouble says how the last run of a free name has ended, unless that was without a failure or a loss.

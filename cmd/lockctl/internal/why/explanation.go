@@ -313,19 +313,21 @@ func effectOfBreak(h api.Hold) string {
 
 // runStep returns the step that takes a name which is in use.
 func (e *Explanation) runStep() Step {
-	flags := e.Kind.Flag()
+	flags, effect := e.Kind.Flag(), fmt.Sprintf("wait for it, in place %d of the queue", e.WaiterCount+1)
 	if e.Limit > 1 {
 		flags += fmt.Sprintf("--limit %d ", e.Limit)
 	}
 	// Without its min-hold, a repeated job would leave the name free for one more attempt.
 	if i := slices.IndexFunc(e.Holders, func(h api.Hold) bool { return !h.MinHoldUntil.IsZero() }); i >= 0 {
 		flags += advice.MinHoldFlags(e.Holders[i]) + " "
+		effect = "run the job once more, when the name is unblocked; that may be at " +
+			render.Time(e.Holders[i].MinHoldUntil)
 	}
 	command := "lockctl run " + flags + render.Pasteable(e.Name) + " -- CMD"
 	if e.HolderCount < int(e.Limit) && e.WaiterCount+len(e.Above)+len(e.CoveredBy)+len(e.Freezes) == 0 {
 		return Step{command, "take a free slot"}
 	}
-	return Step{command, fmt.Sprintf("wait for it, in place %d of the queue", e.WaiterCount+1)}
+	return Step{command, effect}
 }
 
 // hintOtherKind helps somebody who confuses keys and references.
