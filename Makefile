@@ -48,7 +48,7 @@ RACE_TOOLCHAIN = $(if $(filter go1.26%,$(shell $(GO) env GOVERSION)),GOTOOLCHAIN
 WITH_RACE = CGO_ENABLED=1 TESTFLAGS='-race -timeout 40m' $(RACE_TOOLCHAIN)
 # "make test" runs all packages but these, which have targets of their own.
 SUITES = attack badnode clients compat disk e2e fault interop jobs load sdk sim slow virtual $(call by_length,lockctl)
-# The packages that do more with LENGTH=long or as root. CI runs them a second time.
+# The packages that do more with LENGTH=long or as root. The halves of .ci/run run them a second time.
 LONG_OR_ROOT = $(addprefix ./,$(sort $(dir $(shell git grep -lE 'testing.Short|os.Gete?uid' -- '*_test.go' ':!packaging'))))
 # ".ci/run system" takes those of the server, and ".ci/run" the others.
 LONG_OF_SERVER = $(filter ./cluster/% ./fsm/% ./gate/% ./transport/% ./test/levels/% ./test/placement/%,$(LONG_OR_ROOT))
@@ -125,7 +125,7 @@ compat: ## check that no promised name, flag, route or metric has gone
 deps: ## install the tools of all suites on Debian (SUITE=e2e: of one); it starts no service
 	@scripts/deps install $(SUITE)
 
-##+ Suites that CI runs, too, in ".ci/run" or ".ci/run system"
+##+ Suites of ".ci/run" and ".ci/run system"
 
 e2e: LENGTH = short
 e2e: ## test real nodes, lockctl and the Go client, and run the examples of the manual (LENGTH=long: every wrong step and crash, as root)
@@ -173,7 +173,7 @@ bench-test: ## test the benchmark program itself (LENGTH=long: also its clients 
 	$(call by_length,$(MAKE) -s build && $(BUILD_ETCD))
 	cd bench && $(TEST) $(call by_length,-p 1 ./...,$$($(GO) list -e -find ./... | grep -v /bench/peers))
 
-##+ Long suites. CI runs them with LENGTH=short.
+##+ Long suites. Those two run them with LENGTH=short.
 
 sim: ## run the simulation for an hour (SOAK=4h for more; SEED=N: the first seed)
 	$(call by_length,LOCKD_SIM_SEEDS=1000000 LOCKD_SIM_TIME=$(SOAK)) $(if $(SEED),LOCKD_SIM_FIRST=$(SEED)) \
@@ -211,7 +211,7 @@ attack: ## measure what other clients notice of all attacks (Linux, over half an
 load: ## run 200 000 acquires and releases against nodes with the race detector (LOAD=N for another number)
 	$(TEST_AT_LENGTH) -v -timeout 30m ./test/load $(if $(LOAD),-operations $(LOAD))
 
-##+ Long suites that CI leaves out
+##+ Long suites that both leave out
 
 race: ## run race-packages and race-suites (90 CPU minutes)
 	@$(MAKE) race-packages

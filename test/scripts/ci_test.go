@@ -59,7 +59,7 @@ func TestEverySuiteOfCIRunsInExactlyOneHalf(t *testing.T) {
 	for _, step := range slices.Concat(quick, system) {
 		runs[targetOf(step)]++
 	}
-	suites := c.suitesBetween("Before you send a change", "Long suites that CI leaves out")
+	suites := c.suitesBetween("Before you send a change", "Long suites that both leave out")
 	delete(suites, "deps")
 	delete(suites, "test") // the next test checks each of its packages
 	suites["readme"], suites["docs"] = "", ""
