@@ -26,6 +26,7 @@ func TestNamesNeverCostALock(t *testing.T) {
 		{"failover with SERVFAIL", true, failsOverWith(dnsServFail)},
 		{"failover with NXDOMAIN", true, failsOverWith(dnsNXDomain)},
 		{"dead first name server", false, survivesDeadFirstNameServer},
+		{"one lost packet", false, survivesLostPacket},
 		{"slow name server", true, survivesSlowNameServer},
 		{"nodes restart at new addresses", true, followsRestartedNodes},
 		{"nodes move while the client is idle", true, findsMovedNodesAtOnce},
@@ -104,6 +105,22 @@ func survivesDeadFirstNameServer(x *namedCluster) {
 	w := x.startWorkload()
 	x.killAndDisconnect(x.Leader())
 	w.finish()
+}
+
+// glibc repeats a query after 5 s, which is too late for a call that does not wait.
+func survivesLostPacket(x *namedCluster) {
+	x.env = append(x.env, "LOCKD_ADDR="+namedURL(x.Leader()))
+	for _, p := range x.consoles() {
+		if p.name == "Java" { // the JVM would hold a repeat back until the first lookup returns
+			continue
+		}
+		p.dns.losesNext.Store(true)
+		p.do(step{Do: "lock", Names: []any{p.name}, Options: options{"wait": 0}})
+		p.expect("held .*")
+		if p.dns.losesNext.Load() {
+			x.Errorf("%s has lost no packet", p.name)
+		}
+	}
 }
 
 func survivesSlowNameServer(x *namedCluster) {

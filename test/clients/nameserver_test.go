@@ -33,6 +33,8 @@ type nameServer struct {
 	zone *zone
 	// served contains the names whose address it has sent.
 	served sync.Map
+	// losesNext makes it ignore one query for an IPv4 address.
+	losesNext atomic.Bool
 }
 
 // startNameServer serves port 53 of ip, so the test needs its own network.
@@ -77,6 +79,9 @@ func (s *nameServer) respond(query []byte) []byte {
 	response := slices.Concat(header, query[headerBytes:at+5])
 	if code != dnsOK || query[at+2] != typeA {
 		return response
+	}
+	if s.losesNext.Swap(false) {
+		return nil
 	}
 	s.served.Store(host, true)
 	record := []byte{0xc0, headerBytes, 0, typeA, 0, classIN, 0, 0, 0, 0, 0, net.IPv4len}

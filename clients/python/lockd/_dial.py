@@ -18,6 +18,7 @@ from ._worker import detach, worker
 RESOLVE_EVERY = 1.0
 LOOKUP_PATIENCE = 0.25  # how long a lookup may take before the last known addresses are used
 LOOKUP_POLL = 0.005
+REPEAT_AFTER = 1.0  # when a host's first lookup is repeated; after a lost packet, glibc would wait for 5 s
 PREFETCH_AGE = 300.0  # how old the latest lookup of a host must be for a prefetch
 NEXT_ADDRESS = 0.25  # how long a host's address may be silent before the next one is tried, too (RFC 8305)
 
@@ -31,6 +32,7 @@ class Host:
         self._error = ""
         self.family = 0  # of the address that was reached last
         self._is_asking, self._asked_at = False, -PREFETCH_AGE
+        self._has_repeated = False
         with suppress(OSError):
             self._found = socket.getaddrinfo(name, port, 0, socket.SOCK_STREAM, 0, socket.AI_NUMERICHOST)
         self._is_numeric = bool(self._found)
@@ -55,6 +57,9 @@ class Host:
         if self._is_asking and self._found:
             await self._wait_briefly()
         while self._is_asking and not self._found:
+            if not self._has_repeated and now() - self._asked_at >= REPEAT_AFTER:
+                self._has_repeated = True
+                detach(self._ask, "lockd resolver", fallback=lambda: None)
             await sleep(LOOKUP_POLL)
         if not (groups := self.by_family()):
             raise OSError(self._error)

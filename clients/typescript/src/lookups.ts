@@ -6,6 +6,10 @@ import { monotonic, sleepInBackground } from "./timers.js";
 
 /** How long a lookup may take before the last known addresses are used. */
 const PATIENCE_MS = 250;
+/** When a host's first lookup is repeated. After a lost packet, glibc would wait for 5 s. */
+const REPEAT_MS = 1000;
+/** How many lookups libuv runs at a time, by default. */
+const MAX_RUNNING = 2;
 /** A result is reused for as long as its lookup took, within these limits. */
 const [MIN_REUSE_MS, MAX_REUSE_MS] = [250, 5000];
 /** How old the latest lookup of a host must be for a prefetch. */
@@ -14,6 +18,8 @@ const PREFETCH_AGE_MS = 300_000;
 const PREFETCH_PAUSE_MS = 500;
 /** Node uses the same for its own connections. */
 const HINTS = process.platform === "win32" ? 0 : dns.ADDRCONFIG;
+
+let running = 0;
 
 class Lookup {
   readonly began = monotonic();
@@ -24,10 +30,23 @@ class Lookup {
   error: Error | null = null;
   sharedUntil = Infinity;
 
-  constructor(host: string, known: LookupAddress[]) {
+  constructor(host: string, known: LookupAddress[], mayRepeat: boolean) {
     this.addresses = known;
     this.done = new Promise<LookupAddress[]>((resolve, reject) => {
-      dns.lookup(host, { all: true, hints: HINTS }, (error, found) => (error ? reject(error) : resolve(found)));
+      const ask = () => {
+        dns.lookup(host, { all: true, hints: HINTS }, (error, found) => {
+          running--;
+          if (error) reject(error);
+          else resolve(found);
+        });
+        running++;
+      };
+      ask();
+      if (!mayRepeat) return;
+      void sleepInBackground(REPEAT_MS).then(() => {
+        // A repeat that had to queue would only delay other hosts and the exit.
+        if (this.sharedUntil === Infinity && running < MAX_RUNNING) ask();
+      });
     }).then((found) => {
       const place = ({ address }: LookupAddress) => known.concat(found).findIndex((each) => each.address === address);
       this.addresses = [...found].sort((a, b) => place(a) - place(b));
@@ -47,17 +66,17 @@ const toPrefetch = new Set<string>();
 
 export const knownAddresses = (host: string): LookupAddress[] => latest.get(host)?.addresses ?? [];
 
-function refresh(host: string): Lookup {
+function refresh(host: string, isAwaited: boolean): Lookup {
   const last = latest.get(host);
   if (last && monotonic() < last.sharedUntil) return last;
-  const lookup = new Lookup(host, knownAddresses(host));
+  const lookup = new Lookup(host, knownAddresses(host), isAwaited && !last);
   latest.set(host, lookup);
   return lookup;
 }
 
 /** Brings knownAddresses up to date for a new connection. It throws only if no address is known. */
 export async function resolveHost(host: string): Promise<void> {
-  const lookup = refresh(host);
+  const lookup = refresh(host, true);
   await (lookup.addresses.length > 0 ? lookup.doneOrLate : lookup.done);
   // Each caller gets a copy, because it may extend the message.
   if (lookup.addresses.length === 0) throw Object.assign(new Error(lookup.error?.message), lookup.error);
@@ -75,7 +94,7 @@ export async function prefetch(urls: string[]): Promise<void> {
   if (isRunning) return;
   for (const host of toPrefetch) {
     await sleepInBackground(PREFETCH_PAUSE_MS);
-    if (needsPrefetch(host)) await refresh(host).done;
+    if (needsPrefetch(host)) await refresh(host, false).done;
     toPrefetch.delete(host);
   }
 }
