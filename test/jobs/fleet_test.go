@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"flag"
@@ -235,5 +236,23 @@ func TestALeaderThatWaitsForItsFleetDoesNotLookHealthy(t *testing.T) {
 	}
 	if !leader.Answers("/livez") || leader.Answers("/readyz") {
 		t.Error("want a node that is alive, but not ready")
+	}
+
+	restart := exec.CommandContext(t.Context(), binaries.Lockd(), "restart", "--socket", followers[0].Socket())
+	stdout, err := restart.StdoutPipe()
+	if err := errors.Join(err, restart.Start()); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = restart.Wait() }) // the context has killed it
+	line, _ := bufio.NewReader(stdout).ReadString('\n')
+	if !strings.HasPrefix(line, "Waiting: "+leader.Name+" reports: it is stopping") {
+		t.Errorf("restart says %q", line)
+	}
+	hasTried := func() bool {
+		status, err := f.clients[0].Status(t.Context())
+		return err == nil && !status.Trying && len(status.Obstacles) > 0
+	}
+	if real.Poll(time.Second, hasTried) {
+		t.Error("'lockd restart' of 0.7.0 would not wait")
 	}
 }

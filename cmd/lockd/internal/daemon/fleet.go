@@ -42,7 +42,8 @@ func (d *daemon) moveFleet() time.Duration {
 	return shutdownTimeout / 2
 }
 
-// fleetObstacles keeps 'lockctl check' from taking a node in moveFleet for one that has restarted.
+// fleetObstacles keeps 'lockctl check' and 'lockd restart' from taking a node in moveFleet for one that has
+// restarted. 'lockd restart' recognises the text, so it must not change.
 func (d *daemon) fleetObstacles() []cluster.Obstacle {
 	if !d.isMovingFleet.Load() {
 		return nil

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"syscall"
 	"time"
 
@@ -33,10 +34,15 @@ func Obstacles(ctx context.Context, sockets []string) []error {
 	return findObstacles(ctx, status, false)
 }
 
+// isStopping reports whether the member looks well, but only serves until its clients have moved. The text is all
+// that tells this from a failed task.
+func isStopping(o api.Obstacle) bool { return o.Kind == api.ObstacleTask && o.Text == "it is stopping" }
+
+// statusAfterTrials does not wait for the trials if a member is stopping, because that member makes no more.
 func statusAfterTrials(ctx context.Context, node *client.Client) (*api.Status, error) {
 	for {
 		status, err := node.Status(ctx)
-		if err != nil || !status.Trying {
+		if err != nil || !status.Trying || slices.ContainsFunc(status.Obstacles, isStopping) {
 			return status, err
 		}
 		time.Sleep(trialPoll)
@@ -54,8 +60,8 @@ func findObstacles(ctx context.Context, s *api.Status, withConfig bool) (found [
 			counts = true
 		case api.ObstacleCertificate, api.ObstacleConfig:
 			counts = counts && withConfig
-		case api.ObstacleTask, api.ObstacleOtherCluster: // a restart makes them no worse
-			counts = false
+		case api.ObstacleTask, api.ObstacleOtherCluster: // a restart makes them no worse, unless a member is stopping
+			counts = isStopping(o)
 		}
 		if counts {
 			found = append(found, fmt.Errorf("%s reports: %s; %s", o.Member, o.Text, o.Remedy))

@@ -43,6 +43,18 @@ func TestANodeRestartsOnlyIfTheOthersCanAcknowledgeTheNextEntry(t *testing.T) {
 	}
 }
 
+func TestARestartWaitsForAStoppingMemberButNotForAFailedTask(t *testing.T) {
+	for text, want := range map[string]int{"it is stopping": 1, "it cannot write its audit log": 0} {
+		for _, member := range []string{"n1", "n3"} {
+			s := threeVoters()
+			s.Obstacles = []api.Obstacle{{Member: member, Kind: api.ObstacleTask, Text: text}}
+			if found := findObstacles(t.Context(), s, true); len(found) != want {
+				t.Errorf("%s reports %q: the restart waits for %v", member, text, found)
+			}
+		}
+	}
+}
+
 func TestARestartThatGetsNoTurnNamesTheNextCommand(t *testing.T) {
 	for code, want := range map[api.Code]string{
 		api.CodeOccupied: "is running on any member: lockctl break --key lockd/restart --token 7 --reason",
