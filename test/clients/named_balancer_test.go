@@ -85,8 +85,19 @@ func keepsTokenFromOtherServices(x *namedCluster) {
 }
 
 func usesSecondAddressOfGuardedBalancer(x *namedCluster) {
-	x.useBalancer(http.StatusUnauthorized, hasToken, x.newIP())
-	lockAndRelease(x.consoles())
+	dead := x.newIP()
+	x.useBalancer(http.StatusUnauthorized, hasToken, dead)
+	both, _ := x.zone.addresses.Load(balancerHost)
+	for _, p := range x.consoles() {
+		if p.name != "Java" { // the others shuffle new addresses, so they must learn the dead one first
+			x.zone.addresses.Store(balancerHost, dead)
+		}
+		p.do(step{Do: "lock", Names: []any{p.name}}).do(step{Do: "release"})
+		x.Await(patience, p.name+" has asked", func() bool { return p.dns.hasServed(balancerHost) })
+		x.zone.addresses.Store(balancerHost, both)
+		p.expect("held .*")
+		p.expect("released")
+	}
 }
 
 func remembersBalancerThatPassesOnlyAPI(x *namedCluster) {

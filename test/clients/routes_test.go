@@ -9,7 +9,9 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
+	"testing"
 	"time"
 
 	"lockd/test/real"
@@ -28,15 +30,76 @@ func hostOf(n *real.Node) string {
 	return u.Host
 }
 
+// nodeAddresses are those of a name for all nodes.
+var nodeAddresses = []string{"127.0.0.2", "127.0.0.3", "127.0.0.4"}
+
+// A notifyingListener calls onAccept before it returns a connection.
+type notifyingListener struct {
+	net.Listener
+	onAccept func()
+}
+
+func (l notifyingListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	if err == nil {
+		l.onAccept()
+	}
+	return conn, err
+}
+
+// useNameForAll gives the next drivers the name "locks" and a new port, which leads to one node at each of
+// nodeAddresses. It calls onFirst with the proxy that gets the first connection, before that passes it on.
+func (x *trial) useNameForAll(onFirst func(*real.Proxy)) {
+	port, proxies := real.Ports(x.T, 1), make([]*real.Proxy, len(x.Nodes))
+	var awaitsFirst atomic.Bool
+	for i, n := range x.Nodes {
+		listener, err := net.Listen("tcp", fmt.Sprint(nodeAddresses[i], ":", port))
+		x.must(err)
+		onAccept := func() {
+			if awaitsFirst.Swap(false) {
+				onFirst(proxies[i])
+			}
+		}
+		proxies[i] = real.NewProxy(x.T, notifyingListener{listener, onAccept}, hostOf(n))
+	}
+	awaitsFirst.Store(true)
+	x.env = append(x.env, fmt.Sprint("LOCKD_ADDR=http://locks:", port))
+}
+
+func TestProcessesStartAtEachAddressOfAName(t *testing.T) {
+	needDrivers(t)
+	t.Parallel()
+	const maxProcesses = 50 // 5.5 on average; chance fails one run in 200 million
+	x := newTrial(t, nil, false)
+	for _, language := range languages {
+		if language.name == "Java" { // it starts at the first address
+			continue
+		}
+		x.command = x.withHosts(language.command, nodeAddresses...)
+		starts, first := map[string]int{}, make(chan string, 1)
+		for i := 0; len(starts) < len(nodeAddresses) && i < maxProcesses; i++ {
+			x.useNameForAll(func(p *real.Proxy) { first <- p.Addr() })
+			d := x.console()
+			d.do(step{Do: "lock"}).want("held .*")
+			d.do(step{Do: "release"}).want("released")
+			x.must(d.in.Close())
+			address, _, _ := strings.Cut(<-first, ":")
+			starts[address]++
+		}
+		if len(starts) < len(nodeAddresses) {
+			t.Errorf("%s starts only at %v", language.name, starts)
+		}
+	}
+}
+
 func usesOneNameForAll(x *trial) {
 	const ttl = 10
-	port, addresses := real.Ports(x.T, 1), []string{"127.0.0.2", "127.0.0.3", "127.0.0.4"}
-	for i, n := range x.Nodes {
-		listener, err := net.Listen("tcp", fmt.Sprint(addresses[i], ":", port))
-		x.must(err)
-		real.NewProxy(x.T, listener, hostOf(n))
-	}
-	x.command, x.env = x.withHosts(x.command, addresses...), append(x.env, fmt.Sprint("LOCKD_ADDR=http://locks:", port))
+	x.command = x.withHosts(x.command, nodeAddresses...)
+	x.useNameForAll((*real.Proxy).Drop) // whichever address the client starts at hangs
+	unlucky := x.console()
+	unlucky.do(step{Do: "lock", Names: []any{"unlucky"}}).wantBy(time.Now(), ttl*time.Second, "held .*")
+
+	x.useNameForAll(func(*real.Proxy) {})
 	d := x.console()
 	d.do(step{Do: "lock", Config: options{"ttl": ttl}}).want("held .*")
 	for _, n := range x.Nodes {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/netip"
@@ -145,12 +146,17 @@ func (r *resolver) wait() {
 	r.running.Wait()
 }
 
-// keepOrder sorts found like known, with new addresses last, because name servers rotate them.
+// keepOrder sorts found like known, because some name servers rotate the addresses. Others never do, so new
+// addresses follow in a random order, which spreads clients over the nodes. The resolver's first family stays first.
 func keepOrder(known, found []netip.Addr) []netip.Addr {
 	for i := range found {
 		found[i] = found[i].Unmap()
 	}
-	place := func(a netip.Addr) uint { return uint(slices.Index(known, a)) } // #nosec G115 -- -1 comes last
+	fresh := slices.Clone(found)
+	rand.Shuffle(len(fresh), func(i, j int) { fresh[i], fresh[j] = fresh[j], fresh[i] })
+	preferred := slices.DeleteFunc(slices.Clone(fresh), func(a netip.Addr) bool { return a.Is4() != found[0].Is4() })
+	order := slices.Concat(known, preferred, fresh)
+	place := func(a netip.Addr) int { return slices.Index(order, a) }
 	slices.SortStableFunc(found, func(a, b netip.Addr) int { return cmp.Compare(place(a), place(b)) })
 	return found
 }

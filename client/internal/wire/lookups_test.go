@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -53,6 +55,23 @@ func TestLookupsAreSharedAndFallBackOnTheLastResult(t *testing.T) {
 			synctest.Wait()
 		}
 	})
+}
+
+func TestOnlyNewAddressesOfOneFamilyChangePlaces(t *testing.T) {
+	parse := func(text string) (all []netip.Addr) {
+		for ip := range strings.FieldsSeq(text) {
+			all = append(all, netip.MustParseAddr(ip))
+		}
+		return all
+	}
+	orders := map[string]bool{}
+	for range 100 {
+		orders[fmt.Sprint(keepOrder(parse("::2 ::9 ::1"), parse("::3 10.0.0.1 ::1 ::2 ::4")))] = true
+	}
+	want := map[string]bool{"[::2 ::1 ::3 ::4 10.0.0.1]": true, "[::2 ::1 ::4 ::3 10.0.0.1]": true}
+	if !maps.Equal(orders, want) {
+		t.Errorf("got %v, want %v", orders, want)
+	}
 }
 
 func TestAStalledLookupIsReportedAndContinues(t *testing.T) {

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import errno
 import os
+import random
 import socket
 from contextlib import suppress
 from typing import Any
@@ -78,11 +79,17 @@ class Host:
         try:
             found = socket.getaddrinfo(self._name, self._port, 0, socket.SOCK_STREAM)  # eventlet renames the keywords
             known = [each for each in self._found if each in found]  # name servers rotate them
-            self._found = list(dict.fromkeys(known + found))
+            self._found = list(dict.fromkeys(known + shuffled(found)))
         except (OSError, UnicodeError) as error:
             self._error = str(error)
         finally:
             self._is_asking = False
+
+
+def shuffled(found: list[Any]) -> list[Any]:
+    """Spreads processes over the nodes, even if they seed `random` or fork. The families keep their order."""
+    families = [each[0] for each in found]
+    return sorted(random.SystemRandom().sample(found, len(found)), key=lambda each: families.index(each[0]))
 
 
 hosts: dict[tuple[str, int], Host] = {}

@@ -1,5 +1,6 @@
 // Finds the addresses of hosts, by the rule for lookups in clients/DESIGN.md.
 // Node cannot cancel a lookup. Each one occupies a thread of libuv's pool, and the process cannot exit before it.
+import { randomInt } from "node:crypto";
 import dns, { type LookupAddress } from "node:dns";
 import { isIP } from "node:net";
 import { monotonic, sleepInBackground } from "./timers.js";
@@ -18,6 +19,14 @@ const PREFETCH_AGE_MS = 300_000;
 const PREFETCH_PAUSE_MS = 500;
 /** Node uses the same for its own connections. */
 const HINTS = process.platform === "win32" ? 0 : dns.ADDRCONFIG;
+
+/** Spreads processes over the nodes. The families keep their order. */
+function shuffled(found: LookupAddress[]): LookupAddress[] {
+  const all: LookupAddress[] = [];
+  for (const each of found) all.splice(randomInt(all.length + 1), 0, each);
+  const place = ({ family }: LookupAddress) => found.findIndex((each) => each.family === family);
+  return all.sort((a, b) => place(a) - place(b));
+}
 
 let running = 0;
 
@@ -48,7 +57,8 @@ class Lookup {
         if (this.sharedUntil === Infinity && running < MAX_RUNNING) ask();
       });
     }).then((found) => {
-      const place = ({ address }: LookupAddress) => known.concat(found).findIndex((each) => each.address === address);
+      const order = known.concat(shuffled(found));
+      const place = ({ address }: LookupAddress) => order.findIndex((each) => each.address === address);
       this.addresses = [...found].sort((a, b) => place(a) - place(b));
     }).catch((error) => {
       this.error = error;

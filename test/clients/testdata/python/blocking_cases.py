@@ -17,6 +17,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Callable, Iterator
 
 import lockd
+import lockd._dial
 from support import PATIENCE, TTL, ask, counts, eventually, raises, run, sessions
 
 KINDS = [TimeoutError, OSError, ValueError, RuntimeError, KeyError, lockd.Error, KeyboardInterrupt, SystemExit]
@@ -198,6 +199,7 @@ def test_a_silent_address_of_a_host_is_passed_over() -> None:
             return real(host, *args, **options)
         return [(socket.AF_INET, socket.SOCK_STREAM, 0, "", target) for target in targets]
 
+    lockd._dial.shuffled = list  # the silent address must come first
     real, port = socket.getaddrinfo, int(os.environ["NODE_URL"].rpartition(":")[2])
     with socket.socket() as refusing, socket.create_server(("127.0.0.1", 0), backlog=0) as silent:
         refusing.bind(("127.0.0.1", 0))
