@@ -5,12 +5,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"time"
 
 	"lockd/bench/process"
@@ -55,6 +57,8 @@ type installed struct {
 	dir    string
 	port   int
 	disk   *process.SlowDisk
+	// isSetUp is set before Start returns. From then on, a node starts from its data directory.
+	isSetUp bool
 }
 
 // nodeStatus is the part of /v1/status that the driver needs.
@@ -79,6 +83,7 @@ func (d InstalledDriver) Start(ctx context.Context, site system.Site) (system.Se
 	if err := c.addUser(ctx); err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
+	c.isSetUp = true
 	slowDown()
 	return c, nil
 }
@@ -110,21 +115,29 @@ func (c *installed) command(node int) process.Command {
 		listen = fmt.Sprintf("127.0.0.1:%d", port)
 	}
 	args := []string{
-		"init", "--data-dir=" + c.file(node, ""), "--socket=" + c.file(node, ".sock"),
+		"--data-dir=" + c.file(node, ""), "--socket=" + c.file(node, ".sock"),
 		"--listen=" + listen, "--advertise=" + c.url(node),
 		fmt.Sprintf("--peer-listen=127.0.0.1:%d", port+1), fmt.Sprintf("--peer-advertise=127.0.0.1:%d", port+1),
 	}
-	if node > 0 {
-		args[0] = "join"
-		args = append(args, c.joinLines()[node-1][1:]...)
+	switch {
+	case c.isSetUp:
+	case node == 0:
+		args = slices.Concat([]string{"init"}, args)
+	default:
+		args = slices.Concat([]string{"join"}, args, c.joinLines()[node-1][1:])
 	}
 	return process.Command{
 		Path: c.driver.Path, Args: args, Log: c.file(node, ".log"), Disk: c.disk, MemoryMiB: c.driver.MemoryMiB,
 	}
 }
 
-// ready returns nil if the node responds. The last node must also see three voters.
+// ready returns nil if the node responds. The last node must also see three voters. After a
+// restart, the node must pass /readyz, as an operator checks before stopping the next one.
 func (c *installed) ready(ctx context.Context, node int) error {
+	if c.isSetUp {
+		_, err := c.get(ctx, node, "/readyz")
+		return err
+	}
 	if len(c.joinLines()) < nodes-1 {
 		return errors.New("init has not printed the join lines")
 	}
@@ -155,22 +168,30 @@ func (c *installed) addUser(ctx context.Context) error {
 	return nil
 }
 
-// status asks a node through its Unix socket.
 func (c *installed) status(ctx context.Context, node int) (status nodeStatus, err error) {
+	body, err := c.get(ctx, node, "/v1/status")
+	if err != nil {
+		return status, err
+	}
+	err = json.Unmarshal(body, &status)
+	return status, err
+}
+
+// get requests path through a node's Unix socket, and returns the body of a 200 response.
+func (c *installed) get(ctx context.Context, node int, path string) ([]byte, error) {
 	dial := func(context.Context, string, string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "unix", c.file(node, ".sock"))
 	}
 	client := http.Client{Timeout: probeTimeout, Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}
-	response, err := client.Get("http://localhost/v1/status")
+	response, err := client.Get("http://localhost" + path)
 	if err != nil {
-		return status, err
+		return nil, err
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return status, fmt.Errorf("/v1/status: %s", response.Status)
+		return nil, fmt.Errorf("%s: %s", path, response.Status)
 	}
-	err = json.NewDecoder(response.Body).Decode(&status)
-	return status, err
+	return io.ReadAll(response.Body)
 }
 
 func (c *installed) Leader(ctx context.Context) (int, error) {

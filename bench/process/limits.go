@@ -3,8 +3,8 @@ package process
 import "time"
 
 const (
-	// stopTimeout is the time between SIGTERM and SIGKILL.
-	stopTimeout = 15 * time.Second
+	// stopTimeout is the time between SIGTERM and SIGKILL. A leader of lockd may take 20 s to stop.
+	stopTimeout = 30 * time.Second
 	// readyTimeout limits the start of a group and the wait for a leader. Each process is asked
 	// every readyPoll.
 	readyTimeout = 60 * time.Second
