@@ -30,6 +30,7 @@ var quantities = map[string]quantity{
 	"W6":  {"killed to next holds, median ms", "Holder gone until next holds, ms (less is better)", true, false},
 	"W7":  {"gap median ms", "Leader kill gap, ms (less is better)", true, false},
 	"F1":  {"slowest cycle ms", "Slowest cycle in a fleet, ms (less is better)", true, true},
+	"F2":  {"idle CPU % of a core", "CPU time for an idle fleet, % of a core (less is better)", true, true},
 	"J1":  {"median ms", "One job, ms (less is better)", true, true},
 	"J2":  {"median ms", "Python with one lock, ms (less is better)", true, true},
 	"J4":  {"cycles/s", "One Python thread, cycles a second", false, true},

@@ -18,7 +18,19 @@ type fleetClient struct {
 
 func (c *installed) MemoryLimitMiB() int { return c.driver.MemoryMiB }
 
+// Site returns the argument for InstalledDriver.NewFleetClient.
+func (c *installed) Site() system.Site { return system.Site{Dir: c.dir, Port: c.port} }
+
 func (c *installed) NewFleetClient(dial system.DialFunc, ttl time.Duration) (system.FleetClient, error) {
+	return c.driver.NewFleetClient(c.Site(), dial, ttl)
+}
+
+// NewFleetClient is system.FleetService.NewFleetClient for the cluster that runs at site. Another
+// process may have started that cluster.
+func (InstalledDriver) NewFleetClient(
+	site system.Site, dial system.DialFunc, ttl time.Duration,
+) (system.FleetClient, error) {
+	c := &installed{dir: site.Dir}
 	own, err := library.New(library.Config{
 		Credentials: c.credentials(), TTL: ttl, DialContext: dial, Logger: slog.New(slog.DiscardHandler),
 	})

@@ -13,6 +13,9 @@ import (
 	"syscall"
 
 	"lockd/bench/compare"
+	"lockd/bench/internal/holding"
+	"lockd/bench/lockd"
+	"lockd/bench/peers/etcd"
 	"lockd/bench/report"
 )
 
@@ -24,11 +27,15 @@ const (
 )
 
 func main() {
+	runIfFleetChild()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	// The next signal ends the process at once. The kernel then kills the servers.
 	context.AfterFunc(ctx, stop)
 	os.Exit(run(ctx, os.Args[1:], os.Stdout, os.Stderr))
 }
+
+// runIfFleetChild never returns in a process that F1 or F2 has started for a part of its clients.
+func runIfFleetChild() { holding.RunIfChild(lockd.InstalledDriver{}, etcd.InstalledDriver{}) }
 
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	o, err := parse(ctx, args, stderr)

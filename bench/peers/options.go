@@ -69,10 +69,10 @@ func parse(ctx context.Context, args []string, stderr io.Writer) (*options, erro
 	flags.DurationVar(&c.TTL, "ttl", 4*time.Second, "`TTL` of their sessions; ZooKeeper's minimum is 4s")
 	flags.IntVar(&c.Kills, "kills", 2, "leaders killed in each round of W7")
 	flags.IntVar(&c.KillClients, "kill-clients", 16, "clients of W7")
-	flags.IntVar(&c.Fleet, "fleet", c.Fleet, "clients of F1, which reports the worst figures of all rounds")
+	flags.IntVar(&c.Fleet, "fleet", c.Fleet, "clients of F1 and F2, which report the worst figures of all rounds")
 	flags.DurationVar(&c.FleetTTL, "fleet-ttl", c.FleetTTL,
-		"their `TTL`; F1 runs for two TTLs before and after the kill")
-	flags.IntVar(&w.memoryMiB, "fleet-memory", 256, "GOMEMLIMIT of each node in F1, in `MiB`")
+		"their `TTL`; the calm phase takes two TTLs, and each fault a little more than one")
+	flags.IntVar(&w.memoryMiB, "fleet-memory", 256, "GOMEMLIMIT of each node in F1 and F2, in `MiB`")
 	flags.StringVar(&w.lockd, "lockd", "../../bin/lockd", "lockd `binary`")
 	flags.StringVar(&w.etcd, "etcd", "../../bin/peers/etcd", "etcd `binary`")
 	flags.StringVar(&w.lockctl, "lockctl", "", "lockctl `binary` (default: the one beside -lockd)")

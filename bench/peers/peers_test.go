@@ -8,6 +8,11 @@ import (
 	"testing"
 )
 
+func TestMain(m *testing.M) {
+	runIfFleetChild()
+	m.Run()
+}
+
 func TestWrongUsageIsSaid(t *testing.T) {
 	for _, c := range []struct{ args, part string }{
 		{"-peers etcd,consul", "consul"},
@@ -59,21 +64,26 @@ func TestJobsRunOnBothDisks(t *testing.T) {
 }
 
 func TestASmallFleetKeepsItsLocks(t *testing.T) {
-	var out, progress strings.Builder
-	code := run(t.Context(), []string{
-		"-peers=etcd", "-workloads=F1", "-repeat=1", "-fleet=8", "-fleet-ttl=8s", "-dir=" + t.TempDir(),
-	}, &out, &progress)
-	if code == exitUsage {
-		t.Skipf("run 'make bench-test LENGTH=long' at the top of the tree: %s", progress.String())
-	}
-	if code != exitOK {
-		t.Fatalf("exit code %d\n%s", code, progress.String())
-	}
-	for _, part := range []string{
-		"| 8 clients, 256 MiB | locks lost |", "| lockd | 0 | 0 | 0 |", "| etcd | 0 | 0 | 0 |",
+	// etcd is left out of F1, because its clients lose locks while its leader is silent.
+	for _, c := range []struct{ peers, workload, row string }{
+		{"none", "F1", "| lockd | 0 | 0 |"},
+		{"etcd", "F2", "| etcd | 0 | 0 |"},
 	} {
-		if !strings.Contains(out.String(), part) {
-			t.Errorf("no %q in\n%s", part, out.String())
+		var out, progress strings.Builder
+		code := run(t.Context(), []string{
+			"-peers=" + c.peers, "-workloads=" + c.workload, "-repeat=1", "-fleet=8", "-fleet-ttl=8s",
+			"-dir=" + t.TempDir(),
+		}, &out, &progress)
+		if code == exitUsage {
+			t.Skipf("run 'make bench-test LENGTH=long' at the top of the tree: %s", progress.String())
+		}
+		if code != exitOK {
+			t.Fatalf("%s: exit code %d\n%s", c.workload, code, progress.String())
+		}
+		for _, part := range []string{"| 8 clients, 256 MiB | locks lost | got no lock |", c.row} {
+			if !strings.Contains(out.String(), part) {
+				t.Errorf("no %q in\n%s", part, out.String())
+			}
 		}
 	}
 }

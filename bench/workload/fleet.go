@@ -5,10 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"sync"
-	"syscall"
 	"time"
 
+	"lockd/bench/internal/holding"
 	"lockd/bench/measure"
 	"lockd/bench/report"
 	"lockd/bench/system"
@@ -17,118 +16,135 @@ import (
 // Fleets returns the workloads that use a system.FleetService.
 func Fleets() []Workload {
 	return []Workload{
-		{"F1", "a fleet: separate Go clients hold one lock each, with TLS and one user; the leader is killed", runFleet},
+		{"F1", "a fleet: separate Go clients hold one lock each, with TLS and one user, " +
+			"through a killed leader, a silent leader and a rolling restart", runFleet(true)},
+		{"F2", "a calm fleet: F1 without the faults", runFleet(false)},
 	}
 }
 
-// fleet is a round of F1.
+// fleet is a round of F1 or F2.
 type fleet struct {
 	*bench
 	service system.FleetService
-	// abort fails the round.
-	abort context.CancelCauseFunc
-	// all contains every client that must be closed, and holders those that got their lock.
-	all, holders []system.FleetClient
+	parts   []fleetPart
+	// peak is the most memory that any node has had in RAM, in bytes.
+	peak    int64
+	metrics []report.Metric
 }
 
-// runFleet is F1. A lost lock is a figure and not ErrBroken, because the client was told of the loss.
-func runFleet(ctx context.Context, b *bench) error {
-	service, ok := b.Service.(system.FleetService)
-	if !ok {
-		return fmt.Errorf("only 'make bench-peers' runs it: %w", errors.ErrUnsupported)
-	}
-	ctx, abort := context.WithCancelCause(ctx)
-	defer abort(nil)
-	f := &fleet{bench: b, service: service, abort: abort}
-	defer f.close(ctx)
-	err := f.measure(ctx)
-	if ctx.Err() != nil {
-		return context.Cause(ctx)
-	}
-	return err
+// fleetPart is a holding.Child or a holding.Group.
+type fleetPart interface {
+	Stats() (holding.Stats, error)
+	Close()
 }
 
-func (f *fleet) measure(ctx context.Context) error {
-	// The cycling client connects first, so that its figures do not include a newcomer's wait.
-	cycler, err := f.newClient(0)
+// runFleet returns F1 or F2. A lost lock is a figure and not ErrBroken, because the client was told of the loss.
+func runFleet(withFaults bool) func(context.Context, *bench) error {
+	return func(ctx context.Context, b *bench) error {
+		service, ok := b.Service.(system.FleetService)
+		if !ok {
+			return fmt.Errorf("only 'make bench-peers' runs it: %w", errors.ErrUnsupported)
+		}
+		f := &fleet{bench: b, service: service}
+		defer func() {
+			for _, part := range f.parts {
+				part.Close()
+			}
+		}()
+		if err := f.measureCalm(ctx); err != nil {
+			return err
+		}
+		if withFaults {
+			if err := f.measureFaults(ctx); err != nil {
+				return err
+			}
+		}
+		return f.finish()
+	}
+}
+
+// record prints a figure at once, and keeps it for the round's line.
+func (f *fleet) record(name string, value float64) {
+	f.Progress("%s: %.5g", name, value)
+	f.metrics = append(f.metrics, report.Of(name, measure.Max, value))
+}
+
+// finish reports the round's line.
+func (f *fleet) finish() error {
+	if err := f.readPeaks(); err != nil {
+		return err
+	}
+	f.record("peak node MiB", float64(f.peak)/(1<<20))
+	stats, err := f.stats()
 	if err != nil {
 		return err
 	}
-	f.all = append(f.all, cycler)
+	total := []report.Metric{report.Of("locks lost", measure.Max, float64(stats.Lost))}
+	f.line(fmt.Sprintf("%s, %d MiB", clientCount(f.Fleet), f.service.MemoryLimitMiB()), append(total, f.metrics...)...)
+	return nil
+}
+
+// measureCalm starts the fleet, cycles for one TTL, and leaves the holders idle for another.
+func (f *fleet) measureCalm(ctx context.Context) error {
+	// The cycling client connects first, so that its figures do not include a newcomer's wait.
+	cycler, err := f.service.NewFleetClient(new(net.Dialer).DialContext, f.FleetTTL)
+	if err != nil {
+		return err
+	}
+	err = f.joinAndCycle(ctx, cycler)
+	limited, cancel := context.WithTimeout(ctx, closeTimeout)
+	defer cancel()
+	_ = cycler.Close(limited) // an overloaded service may not respond
+	if err != nil {
+		return err
+	}
+	if err := f.measureIdleCPU(ctx); err != nil {
+		return err
+	}
+	stats, err := f.stats()
+	if err != nil {
+		return err
+	}
+	open, busiest := 0, 0
+	for _, n := range stats.Open {
+		open += n
+		busiest = max(busiest, n)
+	}
+	f.Progress("open connections: %v", stats.Open)
+	f.record("busiest node % of connections", 100*float64(busiest)/float64(max(open, 1)))
+	f.record("lost while starting or calm", float64(stats.Lost))
+	return nil
+}
+
+func (f *fleet) joinAndCycle(ctx context.Context, cycler system.FleetClient) error {
 	if err := f.cycle(ctx, cycler); err != nil {
 		return err
 	}
 	if err := f.join(ctx); err != nil {
 		return err
 	}
-	f.Progress("%d of %d clients hold a lock", len(f.holders), f.Fleet)
-	slowest, failed, err := f.timeCycles(ctx, cycler)
-	if err != nil {
-		return err
-	}
-	lostEarly := f.lost()
-	peak, err := f.killLeader(ctx)
-	if err != nil {
-		return err
-	}
-	f.line(fmt.Sprintf("%s, %d MiB", clientCount(f.Fleet), f.service.MemoryLimitMiB()),
-		report.Of("locks lost", measure.Max, float64(f.lost())),
-		report.Of("lost before the kill", measure.Max, float64(lostEarly)),
-		report.Of("got no lock", measure.Max, float64(f.Fleet-len(f.holders))),
-		report.Of("slowest cycle ms", measure.Max, milliseconds(slowest)),
-		report.Of("failed cycles", measure.Max, float64(failed)),
-		report.Of("peak node MiB", measure.Max, float64(peak)/(1<<20)))
-	return nil
-}
-
-// phase is the time before the kill, the time after it, and the longest wait for a lock. In two TTLs,
-// a lease that is not renewed expires and its client notices.
-func (f *fleet) phase() time.Duration { return 2 * f.FleetTTL }
-
-// newClient returns a client that connects from the loopback address with the given number.
-func (f *fleet) newClient(source int) (system.FleetClient, error) {
-	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 1, byte(source>>8), byte(source))}}
-	return f.service.NewFleetClient(func(ctx context.Context, network, address string) (net.Conn, error) {
-		conn, err := dialer.DialContext(ctx, network, address)
-		if errors.Is(err, syscall.EMFILE) { // otherwise the figures would blame the service
-			f.abort(fmt.Errorf("raise 'ulimit -n' or use fewer clients: %w", err))
+	var slowest time.Duration // may be a cycle that failed
+	failed := 0
+	for end := time.Now().Add(f.FleetTTL); time.Now().Before(end); {
+		begun := time.Now()
+		if err := f.cycle(ctx, cycler); err != nil {
+			failed++
 		}
-		return conn, err
-	}, f.FleetTTL)
-}
-
-// join starts the clients at a fixed rate, and returns when each holds its lock or has given up.
-func (f *fleet) join(ctx context.Context) error {
-	var joining sync.WaitGroup
-	defer joining.Wait()
-	var mu sync.Mutex // guards f.holders
-	var firstFailure sync.Once
-	for i := range f.Fleet {
-		client, err := f.newClient(1 + i/clientsPerAddress)
-		if err != nil {
-			return err
-		}
-		f.all = append(f.all, client)
-		joining.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, f.phase())
-			defer cancel()
-			if err := client.Lock(ctx, f.lock("kept.%d", i)); err != nil {
-				firstFailure.Do(func() { f.Progress("the first client without a lock: %v", err) })
-				return
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			f.holders = append(f.holders, client)
-		})
-		if err := sleep(ctx, joinInterval); err != nil {
+		slowest = max(slowest, time.Since(begun))
+		if err := sleep(ctx, cyclePause); err != nil {
 			return err
 		}
 	}
+	f.record("slowest cycle ms", milliseconds(slowest))
+	f.record("failed cycles", float64(failed))
 	return nil
 }
+
+// lockWait is the longest wait for a lock.
+func (f *fleet) lockWait() time.Duration { return 2 * f.FleetTTL }
 
 func (f *fleet) cycle(ctx context.Context, client system.FleetClient) error {
-	ctx, cancel := context.WithTimeout(ctx, f.phase())
+	ctx, cancel := context.WithTimeout(ctx, f.lockWait())
 	defer cancel()
 	if err := client.Lock(ctx, f.lock("cycled")); err != nil {
 		return err
@@ -136,66 +152,105 @@ func (f *fleet) cycle(ctx context.Context, client system.FleetClient) error {
 	return client.Unlock(ctx)
 }
 
-// timeCycles cycles for one phase. The slowest cycle may be one that failed.
-func (f *fleet) timeCycles(ctx context.Context, c system.FleetClient) (slowest time.Duration, failed int, err error) {
-	for end := time.Now().Add(f.phase()); time.Now().Before(end); {
-		begun := time.Now()
-		if err := f.cycle(ctx, c); err != nil {
-			failed++
+// join starts the parts in turn, so that their number does not change the rate at which clients start.
+// It returns when each client holds its lock or has given up.
+func (f *fleet) join(ctx context.Context) error {
+	for first := 0; first < f.Fleet; first += clientsPerPart {
+		count := min(clientsPerPart, f.Fleet-first)
+		part, err := f.startPart(ctx, holding.Config{
+			First: first, Count: count, Prefix: f.lock("kept."), TTL: f.FleetTTL, Wait: f.lockWait(),
+		})
+		if err != nil {
+			return err
 		}
-		slowest = max(slowest, time.Since(begun))
-		if err := sleep(ctx, cyclePause); err != nil {
-			return 0, 0, err
+		f.parts = append(f.parts, part)
+		stats, err := f.await(ctx, func(s holding.Stats) bool { return s.Started == first+count })
+		if err != nil {
+			return err
 		}
+		f.Progress("started %d clients: %d got a lock, %d lost it", stats.Started, stats.Granted, stats.Lost)
 	}
-	return slowest, failed, nil
+	stats, err := f.await(ctx, func(s holding.Stats) bool { return s.Granted+s.Failed == f.Fleet })
+	if err != nil {
+		return err
+	}
+	if stats.Failed > 0 {
+		f.Progress("the first client without a lock: %s", stats.FirstFailure)
+	}
+	f.record("got no lock", float64(stats.Failed))
+	return nil
 }
 
-// killLeader kills the leader and waits for one phase. It returns the highest peak memory of any node.
-func (f *fleet) killLeader(ctx context.Context) (peak int64, err error) {
-	leader, err := f.Service.Leader(ctx)
-	if err != nil {
-		return 0, err
+// startPart starts a child process, or uses this one if the service has no site at which a child finds it.
+func (f *fleet) startPart(ctx context.Context, config holding.Config) (fleetPart, error) {
+	if service, ok := f.Service.(interface{ Site() system.Site }); ok {
+		return holding.StartChild(ctx, config, f.System, service.Site())
 	}
-	if peak, err = f.service.PeakResident(leader); err != nil {
-		return 0, err
-	}
-	if err := f.Service.Kill(leader); err != nil {
-		return 0, err
-	}
-	f.Progress("killed the leader, node %d", leader+1)
-	if err := sleep(ctx, f.phase()); err != nil {
-		return 0, err
-	}
-	for node := range f.Service.Nodes() {
-		if node == leader {
-			continue
+	return holding.Start(ctx, config, f.service.NewFleetClient), nil
+}
+
+// await returns the first counts for which isDone returns true.
+func (f *fleet) await(ctx context.Context, isDone func(holding.Stats) bool) (holding.Stats, error) {
+	for {
+		stats, err := f.stats()
+		if err != nil || isDone(stats) {
+			return stats, err
 		}
+		if err := sleep(ctx, joinPoll); err != nil {
+			return stats, err
+		}
+	}
+}
+
+// stats returns the sum over all parts.
+func (f *fleet) stats() (sum holding.Stats, err error) {
+	for _, part := range f.parts {
+		stats, err := part.Stats()
+		if err != nil {
+			return sum, err
+		}
+		sum.Add(stats)
+	}
+	return sum, nil
+}
+
+// measureIdleCPU records the CPU time of all nodes during one TTL.
+func (f *fleet) measureIdleCPU(ctx context.Context) error {
+	before, err := f.nodesCPU()
+	if err != nil {
+		return err
+	}
+	begun := time.Now()
+	if err := sleep(ctx, f.FleetTTL); err != nil {
+		return err
+	}
+	after, err := f.nodesCPU()
+	if err != nil {
+		return err
+	}
+	f.record("idle CPU % of a core", 100*float64(after-before)/float64(time.Since(begun)))
+	return nil
+}
+
+func (f *fleet) nodesCPU() (sum time.Duration, err error) {
+	for i, node := range f.Service.Nodes() {
+		used, err := node.CPU()
+		if err != nil {
+			return 0, fmt.Errorf("node %d: %w", i+1, err)
+		}
+		sum += used
+	}
+	return sum, nil
+}
+
+// readPeaks updates f.peak. Call it before a node exits, because its figure is then gone.
+func (f *fleet) readPeaks() error {
+	for node := range f.Service.Nodes() {
 		size, err := f.service.PeakResident(node)
 		if err != nil {
-			return 0, fmt.Errorf("node %d: %w", node+1, err)
+			return fmt.Errorf("node %d: %w", node+1, err)
 		}
-		peak = max(peak, size)
+		f.peak = max(f.peak, size)
 	}
-	return peak, nil
-}
-
-func (f *fleet) lost() (n int) {
-	for _, client := range f.holders {
-		if client.Lost() {
-			n++
-		}
-	}
-	return n
-}
-
-// close closes all clients. It ignores errors, because an overloaded service may not respond.
-func (f *fleet) close(ctx context.Context) {
-	ctx = context.WithoutCancel(ctx)
-	limited, cancel := context.WithTimeout(ctx, closeTimeout)
-	defer cancel()
-	_ = each(ctx, len(f.all), maxDials, func(_ context.Context, i int) error {
-		_ = f.all[i].Close(limited)
-		return nil
-	})
+	return nil
 }

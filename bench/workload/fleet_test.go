@@ -2,10 +2,14 @@ package workload
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"lockd/bench/report"
 	"lockd/bench/system"
 )
 
@@ -41,18 +45,76 @@ func (c *fakeFleetClient) Lost() bool {
 
 func (c *fakeFleetClient) Unlock(ctx context.Context) error { return c.fakeClient.Unlock(ctx, c.hold) }
 
-func TestAFleetCountsLostAndMissingLocks(t *testing.T) {
-	for with, lost := range map[faults]float64{{}: 0, {losesHolds: true}: 9} {
-		found, err := run(t, newFake(with), "F1")
+// faultyFleet records the faults. Each of them costs a different number of locks, one TTL later.
+type faultyFleet struct {
+	*fake
+	events []string
+}
+
+func (f *faultyFleet) fault(verb string, node int, clients ...int) error {
+	f.events = append(f.events, fmt.Sprint(verb, node))
+	for _, client := range clients {
+		time.AfterFunc(smallConfig().FleetTTL, func() {
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			f.free(fmt.Sprint("f1.r0.kept.", client))
+		})
+	}
+	return nil
+}
+
+func (f *faultyFleet) Kill(node int) error {
+	return errors.Join(f.fault("kill", node, 0), f.fake.Kill(node))
+}
+
+func (f *faultyFleet) Pause(node int) error { return f.fault("pause", node, 1, 2) }
+
+func (f *faultyFleet) Restart(_ context.Context, node int) error { return f.fault("start", node) }
+
+func (f *faultyFleet) Nodes() []system.Node {
+	return []system.Node{fleetNode{fleet: f}, fleetNode{fleet: f, index: 1}, fleetNode{fleet: f, index: 2}}
+}
+
+type fleetNode struct {
+	node
+	fleet *faultyFleet
+	index int
+}
+
+func (n fleetNode) Stop() error { return n.fleet.fault("stop", n.index, clientsPerPart+n.index) }
+
+// CPU grows by a tenth of a core.
+func (fleetNode) CPU() (time.Duration, error) { return time.Duration(time.Now().UnixNano() / 10), nil }
+
+func TestAFleetCountsTheLocksThatEachFaultCosts(t *testing.T) {
+	for _, c := range []struct {
+		workload, events string
+		want             map[string]float64
+	}{
+		{"F1", "kill0 start0 pause1 kill1 start1 stop0 start0 stop1 start1 stop2 start2", map[string]float64{
+			"locks lost": 6, "lost while starting or calm": 0, "got no lock": 1, "peak node MiB": 3,
+			"lost by killed leader": 1, "lost by silent leader": 2, "lost by rolling restart": 3,
+		}},
+		{"F2", "", map[string]float64{
+			"locks lost": 0, "idle CPU % of a core": 30, "failed cycles": 0,
+			"slowest cycle ms": milliseconds(2 * (callTime + snapshotDelay)),
+		}},
+	} {
+		chosen, err := Choose([]string{c.workload})
 		if err != nil {
 			t.Fatal(err)
 		}
-		for metric, want := range map[string]float64{
-			"locks lost": lost, "lost before the kill": 0, "got no lock": 1, "failed cycles": 0, "peak node MiB": 3,
-			"slowest cycle ms": milliseconds(2 * (callTime + snapshotDelay)),
-		} {
-			if got := value(t, found, "10 clients, 256 MiB", metric); got != want {
-				t.Errorf("%+v: %s is %v, want %v", with, metric, got, want)
+		var found report.Report
+		service := &faultyFleet{fake: newFake(faults{})}
+		round := Round{Config: smallConfig(), Service: service, Report: found.Add, Progress: t.Logf}
+		round.Fleet = clientsPerPart + 10
+		synctest.Test(t, func(t *testing.T) { err = chosen[0].Run(t.Context(), round) })
+		if got := strings.Join(service.events, " "); err != nil || got != c.events {
+			t.Errorf("%s: %v, faults %q, want %q", c.workload, err, got, c.events)
+		}
+		for metric, want := range c.want {
+			if got := value(t, found, clientCount(round.Fleet)+", 256 MiB", metric); got != want {
+				t.Errorf("%s: %s is %v, want %v", c.workload, metric, got, want)
 			}
 		}
 	}

@@ -51,11 +51,15 @@ const (
 	warmUpCallers = 64
 	connectTime   = 200 * time.Millisecond
 
-	// clientsPerAddress is the number of clients of F1 that share a source address. One client starts in
-	// each joinInterval. The cycling client waits for cyclePause after each cycle, so that it adds little load.
-	clientsPerAddress = 4
-	joinInterval      = 10 * time.Millisecond
-	cyclePause        = 50 * time.Millisecond
+	// clientsPerPart is the number of a fleet's clients in one process. While they start, their counts
+	// are read every joinPoll.
+	clientsPerPart = 2000
+	joinPoll       = 200 * time.Millisecond
+	// The cycling client of a fleet waits for cyclePause after each cycle, so that it adds little load.
+	cyclePause = 50 * time.Millisecond
+	// lossNoticeTime is how long a client may take to notice that its lease has expired. etcd's client
+	// checks once a second.
+	lossNoticeTime = 3 * time.Second
 
 	// minRuns is the least number of runs of a program whose median time is reported.
 	minRuns = 5

@@ -80,7 +80,7 @@ type Config struct {
 	// Sessions is the number of sessions of W8. Each is renewed once in every Renew.
 	Sessions          int
 	SessionTTL, Renew time.Duration
-	// Fleet is the number of clients that hold a lock in F1, and FleetTTL the TTL of their sessions.
+	// Fleet is the number of clients that hold a lock in F1 and F2, and FleetTTL the TTL of their sessions.
 	Fleet    int
 	FleetTTL time.Duration
 	// Through are the nodes that the clients use.

@@ -18,7 +18,7 @@ func smallConfig() Config {
 	c := DefaultConfig()
 	c.Clients, c.Waiters, c.Held, c.Kills = []int{1, 4}, []int{4}, 200, 2
 	c.Duration, c.Sessions, c.Large = time.Second, 50, 20_000
-	c.Fleet = 10
+	c.FleetTTL = snapshotEvery // so that a cycle of F1 meets a snapshot
 	return c
 }
 

@@ -3,8 +3,10 @@ package etcd
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"net"
+	"os"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -23,19 +25,37 @@ type fleetClient struct {
 
 func (c *installed) MemoryLimitMiB() int { return c.memoryMiB }
 
+// Site returns the argument for InstalledDriver.NewFleetClient.
+func (c *installed) Site() system.Site { return system.Site{Dir: c.dir, Port: c.port} }
+
 func (c *installed) NewFleetClient(dial system.DialFunc, ttl time.Duration) (system.FleetClient, error) {
 	if c.tls == nil {
 		return nil, errors.ErrUnsupported
 	}
-	file := certificateFile(c.dir, userName)
+	return InstalledDriver{}.NewFleetClient(c.Site(), dial, ttl)
+}
+
+// NewFleetClient is system.FleetService.NewFleetClient for the cluster that runs at site, with TLS.
+// Another process may have started that cluster. site.Port must not be zero.
+func (InstalledDriver) NewFleetClient(
+	site system.Site, dial system.DialFunc, ttl time.Duration,
+) (system.FleetClient, error) {
+	ca, err := os.ReadFile(certificateFile(site.Dir, caName))
+	if err != nil {
+		return nil, err
+	}
+	file := certificateFile(site.Dir, userName)
 	user, err := tls.LoadX509KeyPair(file, file)
 	if err != nil {
 		return nil, err
 	}
+	config := &tls.Config{RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{user}}
+	config.RootCAs.AppendCertsFromPEM(ca)
+	c := &cluster{port: site.Port, tls: config}
 	dialTCP := func(ctx context.Context, address string) (net.Conn, error) { return dial(ctx, "tcp", address) }
 	own, err := clientv3.New(clientv3.Config{
 		Endpoints:   c.endpoints(),
-		TLS:         &tls.Config{RootCAs: c.tls.RootCAs, Certificates: []tls.Certificate{user}},
+		TLS:         config,
 		DialOptions: []grpc.DialOption{grpc.WithContextDialer(dialTCP)},
 		Logger:      zap.NewNop(),
 	})

@@ -1,0 +1,13 @@
+package holding
+
+import "time"
+
+const (
+	// clientsPerAddress is the number of clients that share a source address.
+	clientsPerAddress = 4
+	// joinInterval is the pause after a Group starts a client.
+	joinInterval = 10 * time.Millisecond
+	// childGCPercent is generous, because a child stands for many machines. Its garbage collections
+	// would otherwise take CPU time from the nodes.
+	childGCPercent = 400
+)
