@@ -46,7 +46,7 @@
 //
 // # Errors
 //
-// Calls try one node after the other, follow the leader and repeat requests until their
+// Calls try one node after the other, and repeat requests until their
 // context is done. The cluster applies each command of a guard once, however often it is
 // sent. A refusal is an [*Error]; test for it with errors.Is and constants such as
 // [ErrOccupied]. With [Wait] or [NoWait], a call fails with [ErrUnavailable] soon after

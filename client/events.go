@@ -121,7 +121,7 @@ func (s *subscription) connect(ctx context.Context) error {
 	case errors.Is(err, errLoopLeft), errors.Is(err, errBadEvent):
 		return err
 	case !errors.Is(err, errDropped) && ctx.Err() == nil:
-		s.c.nodes.failed(at, "", 0)
+		s.c.nodes.failed(at, 0)
 	}
 	return nil
 }
@@ -138,7 +138,7 @@ func (s *subscription) handleRefusal(ctx context.Context, at *node, o outcome) e
 	case errors.Is(o.err, ErrTooOld):
 		// A node that was restarted has fewer events than the others.
 		o.permanent = true
-		s.c.nodes.failed(at, "", 0)
+		s.c.nodes.failed(at, 0)
 	case o.final:
 		return o.err
 	}

@@ -134,7 +134,11 @@ func (f *fake) client(now func() time.Duration, change ...func(*Config)) *Client
 
 // preferNode makes the client ask node n first.
 func (c *Client) preferNode(n int) *Client {
-	c.nodes.preferred = n
+	for i, at := range c.nodes.given {
+		at.rank = float64((i - n + len(c.nodes.given)) % len(c.nodes.given))
+	}
+	c.nodes.own = nil
+	c.nodes.arrange(nil)
 	return c
 }
 

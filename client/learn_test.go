@@ -2,9 +2,9 @@ package client
 
 import (
 	"crypto/rand"
-	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"lockd/internal/clusterkey"
 	"lockd/test/badnode"
@@ -44,28 +44,27 @@ func TestAClientLearnsOnlyWhereTheClustersOwnCAProtectsItsToken(t *testing.T) {
 
 func TestLearnedNodesComeAfterTheGivenOnesAndReplaceEachOther(t *testing.T) {
 	n := newNodes([]string{"https://a"})
-	n.answers = followAfter
-	want := func(urls ...string) (order []*node) {
+	n.traffic.busyUntil = time.Now().Add(time.Hour)
+	want := func(url string) *node {
 		t.Helper()
-		for at, _ := n.pick(nil); at != nil; at, _ = n.pick(order) {
-			order = append(order, at)
+		at, _ := n.pickFor(new(call))
+		if at.url != "https://"+url {
+			t.Fatalf("picked %s, want %s", at.url, url)
 		}
-		if !slices.EqualFunc(order, urls, func(at *node, url string) bool { return at.url == "https://"+url }) {
-			t.Fatalf("%d nodes, first %s; want %q", len(order), order[0].url, urls)
-		}
-		return order
+		return at
 	}
+	n.learn([]string{"https://a", "https://b"})
+	n.answered(n.given[0], "https://b")
+	n.failed(want("a"), 0)
+	learned := want("b")
 	n.learn([]string{"https://a", "https://b", "https://c"})
-	n.answered(n.given[0], "https://c")
-	order := want("a", "b", "c")
-	n.failed(order[0], "", 0)
-	n.answered(order[1], "https://c")
-	want("b", "c", "a")
-	n.answered(order[1], "https://c")
-	want("c", "b", "a")
+	n.answered(learned, "https://c")
+	want("c")
 	n.learn([]string{"https://d"})
-	n.answered(order[2], "") // a late answer of a forgotten node
-	want("d", "a")
+	n.answered(learned, "") // a late answer of a forgotten node
+	if want("d"); n.count() != 2 {
+		t.Errorf("%d nodes, want a and d", n.count())
+	}
 }
 
 func TestLearnedNodesAreForgottenOnceAnotherCAIsTrusted(t *testing.T) {

@@ -74,8 +74,10 @@ const (
 	// decisionTimeout is added for a command that cannot be repeated: a node may need
 	// that long to learn its outcome.
 	decisionTimeout = 15 * time.Second
-	// followAfter is how many requests cost as much to forward as a second connection, to the leader, costs to make.
-	followAfter = 8
+	// A client that sends busyRequests within busyWindow is busy for busyTime.
+	busyRequests = 32
+	busyWindow   = 4 * time.Second
+	busyTime     = 10 * time.Second
 	// aliveTime is how long after an answer a node is considered alive. It is longer than the
 	// pause between two keepalives with DefaultTTL.
 	aliveTime = 6 * time.Second

@@ -12,24 +12,23 @@ import (
 	"lockd/client/internal/wire"
 )
 
-// nodes chooses the node for the next attempt: the leader, once a connection to it pays, and else the
-// node that answered last. It avoids nodes that have failed. It turns to a learned node only when
-// the given ones fail.
+// nodes chooses the node for the next attempt, by the rule in clients/DESIGN.md. It avoids nodes that have
+// failed. It turns to a learned node only when the given ones fail.
 type nodes struct {
 	mu sync.Mutex
 	// given are the nodes of the configuration. The slice is replaced, and never modified.
 	given []*node
 	// keepsToGiven says that the configuration has changed so that the client must use no learned node.
 	keepsToGiven bool
-	// all has the given nodes, and then the learned ones and the further lanes.
-	all       []*node
-	preferred int // index in all
-	// voters is how many voters the cluster has named, or zero. answers counts the requests that were answered.
-	voters, answers int
-	// leader is the one that the last response has named.
-	leader string
-	// stays says that the client keeps to a follower as long as that serves it.
-	stays bool
+	// all has the given nodes, and then the learned ones and the further lanes. Each part is sorted by rank.
+	all []*node
+	// own is the node that the client uses until it fails.
+	own *node
+	// voters is how many voters the cluster has named, or zero.
+	voters int
+	// named is the leader as the last response has spelled it, and leader its canonical URL.
+	named, leader string
+	traffic       traffic
 	// prefetchAt is when takePrefetch is due again.
 	prefetchAt time.Time
 }
@@ -37,6 +36,8 @@ type nodes struct {
 type node struct {
 	// route is url, or a lane of it if several nodes share the name of its host.
 	url, route string
+	// rank is random, so that clients neither start at the same node nor move to the same one.
+	rank float64
 	// failures counts the failures since the last request that the node has answered.
 	failures int
 	// pausedUntil is when the node may be asked again, and avoidedUntil when it may be
@@ -46,14 +47,29 @@ type node struct {
 	lastSign time.Time
 }
 
-// newNodes prefers a random node first, so that clients spread over the nodes.
-func newNodes(urls []string) *nodes {
-	n := &nodes{preferred: rand.IntN(len(urls))}
-	for _, u := range urls {
-		n.given = append(n.given, &node{url: canonicalURL(u), route: canonicalURL(u)})
+// newNode ranks a Unix socket first, because its node is on this machine.
+func newNode(url, route string) *node {
+	if strings.HasPrefix(url, wire.SocketScheme) {
+		return &node{url: url, route: route, rank: -1}
 	}
-	n.all = n.given
+	return &node{url: url, route: route, rank: rand.Float64()}
+}
+
+func newNodes(urls []string) *nodes {
+	n := new(nodes)
+	n.setGiven(urls, true)
 	return n
+}
+
+// arrange sets all to the given nodes and the others. The caller must hold n.mu.
+func (n *nodes) arrange(others []*node) {
+	byRank := func(a, b *node) int { return cmp.Compare(a.rank, b.rank) }
+	n.all = slices.Concat(n.given, others)
+	slices.SortStableFunc(n.all[:len(n.given)], byRank)
+	slices.SortStableFunc(n.all[len(n.given):], byRank)
+	if !slices.Contains(n.all, n.own) {
+		n.own = n.all[0]
+	}
 }
 
 func (n *nodes) givenNodes() []*node {
@@ -66,25 +82,25 @@ func (n *nodes) givenNodes() []*node {
 func (n *nodes) setGiven(urls []string, mayLearn bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	given := newNodes(urls).given
-	for i, at := range given {
+	var given, lanes []*node
+	for _, u := range urls {
+		at := newNode(canonicalURL(u), canonicalURL(u))
 		if known := findNode(n.all, at.url); known >= 0 {
-			given[i] = n.all[known]
+			at = n.all[known]
 		}
+		given = append(given, at)
 	}
 	n.keepsToGiven = !mayLearn
 	if mayLearn && slices.Equal(given, n.given) {
 		return
 	}
-	all := slices.Clone(given)
 	for _, at := range n.all {
 		if at.route != at.url && findNode(given, at.url) >= 0 {
-			all = append(all, at)
+			lanes = append(lanes, at)
 		}
 	}
-	n.preferred = max(0, slices.Index(all, n.all[n.preferred]))
-	n.given, n.all = given, all
-	n.voters = 0
+	n.given, n.voters = given, 0
+	n.arrange(lanes)
 }
 
 func (n *nodes) count() int {
@@ -110,24 +126,24 @@ func (n *nodes) learn(voters []string) {
 	if n.keepsToGiven {
 		return
 	}
-	all := slices.Clone(n.given)
+	var others []*node
 	for _, url := range voters {
-		if findNode(all, url) >= 0 {
+		if findNode(n.given, url) >= 0 {
 			continue
 		}
-		at := &node{url: url, route: url}
+		at := newNode(url, url)
 		if i := findNode(n.all, url); i >= 0 {
 			at = n.all[i]
 		}
-		all = append(all, at)
+		others = append(others, at)
 	}
 	for _, at := range n.all {
 		if at.route != at.url {
-			all = append(all, at)
+			others = append(others, at)
 		}
 	}
-	n.all, n.preferred, n.voters = all, max(0, slices.Index(all, n.all[n.preferred])), len(voters)
-	n.prefetchAt = time.Time{}
+	n.arrange(others)
+	n.voters, n.prefetchAt = len(voters), time.Time{}
 }
 
 // takePrefetch returns all nodes once in prefetchEvery, and after learn. Otherwise it returns nil.
@@ -152,7 +168,7 @@ func (n *nodes) addLanes(host string, lanes int) {
 		for lane := range lanes {
 			route := wire.Lane(given.url, lane)
 			if !slices.ContainsFunc(n.all, func(at *node) bool { return at.route == route }) {
-				n.all = append(slices.Clip(n.all), &node{url: given.url, route: route})
+				n.arrange(append(slices.Clip(n.all[len(n.given):]), newNode(given.url, route)))
 			}
 		}
 	}
@@ -162,11 +178,38 @@ func findNode(list []*node, url string) int {
 	return slices.IndexFunc(list, func(at *node) bool { return at.url == url })
 }
 
+// noteRequest counts a request towards making the client busy.
+func (n *nodes) noteRequest() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.traffic.count(time.Now())
+}
+
+// pickFor is like pick, but prefers the leader for the commands and queries of a busy client. A learned leader
+// counts only once the client has turned to the learned nodes.
+func (n *nodes) pickFor(r *call) (*node, time.Duration) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if r.Urgent || !n.traffic.isBusy(time.Now()) {
+		return n.best(n.own, nil)
+	}
+	i := findNode(n.all, n.leader)
+	if i < 0 || i >= len(n.given) && slices.Contains(n.given, n.own) {
+		return n.best(n.own, nil)
+	}
+	return n.best(n.all[i], nil)
+}
+
 // pick returns the best node to ask next, except those in asked, and how long to wait
 // before. It returns nil if asked has all nodes.
 func (n *nodes) pick(asked []*node) (*node, time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	return n.best(n.own, asked)
+}
+
+// best is pick with a node that comes first unless it has failed. The caller must hold n.mu.
+func (n *nodes) best(first *node, asked []*node) (*node, time.Duration) {
 	now := time.Now()
 	var best *node
 	consider := func(at *node) {
@@ -174,11 +217,9 @@ func (n *nodes) pick(asked []*node) (*node, time.Duration) {
 			best = at
 		}
 	}
-	consider(n.all[n.preferred])
-	for i := range n.given {
-		consider(n.given[(n.preferred+i)%len(n.given)])
-	}
-	for _, at := range n.all[len(n.given):] {
+	consider(first)
+	consider(n.own)
+	for _, at := range n.all {
 		consider(at)
 	}
 	if best == nil {
@@ -221,35 +262,22 @@ func (n *nodes) responded(at *node) {
 	at.lastSign = time.Now()
 }
 
-// stay keeps the client from moving to the leader to save time. Each job has a stream of its own, and a thousand
-// of them would exceed one client's share of the leader's streams.
-func (n *nodes) stay() {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.stays = true
-}
-
 // answered records that at has answered a request, and named the leader.
 func (n *nodes) answered(at *node, leader string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	at.failures, at.pausedUntil, at.avoidedUntil, at.lastSign = 0, time.Time{}, time.Time{}, time.Now()
-	if n.answers++; n.answers >= followAfter && !n.stays {
-		n.follow(leader)
-		// A node that has just become the leader is back from its restart, and the former leader may be next.
-		if next := n.all[n.preferred]; leader != n.leader && next.route == canonicalURL(leader) {
-			next.avoidedUntil = time.Time{}
-		}
+	if leader != "" && leader != n.named {
+		n.named, n.leader = leader, canonicalURL(leader)
 	}
-	n.leader = cmp.Or(leader, n.leader)
-	if n.all[n.preferred].avoidedUntil.After(time.Now()) {
-		n.preferred = max(0, slices.Index(n.all, at)) // at may have been forgotten meanwhile
+	if n.own.avoidedUntil.After(time.Now()) && slices.Contains(n.all, at) { // at may have been forgotten meanwhile
+		n.own = at
 	}
 }
 
 // failed pauses a node for its backoff, or for retryAfter if that is longer. Requests
 // that fail together count as one failure.
-func (n *nodes) failed(at *node, leader string, retryAfter time.Duration) {
+func (n *nodes) failed(at *node, retryAfter time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	at.lastSign = time.Time{}
@@ -257,18 +285,6 @@ func (n *nodes) failed(at *node, leader string, retryAfter time.Duration) {
 		at.failures++
 		at.pausedUntil = now.Add(max(backoff(at.failures), retryAfter))
 		at.avoidedUntil = now.Add(min(minAvoidance<<min(at.failures-1, 16), maxAvoidance))
-	}
-	n.follow(leader)
-}
-
-// follow prefers the leader if it is a given node, or if the client has turned to the learned ones
-// and it is one of them. The client sends its credentials to no other.
-func (n *nodes) follow(leader string) {
-	if leader == "" || leader == n.all[n.preferred].route {
-		return
-	}
-	if i := findNode(n.all, canonicalURL(leader)); i >= 0 && (i < len(n.given) || n.preferred >= len(n.given)) {
-		n.preferred = i
 	}
 }
 

@@ -89,7 +89,7 @@ func (c *Client) aliveNode(ctx context.Context, first *node, request *call, fail
 				failed.add(r.at, r.outcome)
 			case r.knowsLeader:
 				for _, at := range asked[:slices.Index(asked, r.at)] {
-					c.nodes.failed(at, "", 0) // it is slower, or knows no leader
+					c.nodes.failed(at, 0) // it is slower, or knows no leader
 				}
 				return r.at
 			default:

@@ -128,24 +128,6 @@ func TestAWaiterMakesOneConnectionToBusyNodes(t *testing.T) {
 	}
 }
 
-func TestAFailedNodeIsAskedOnceMoreWhenItBecomesTheLeader(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
-		n := newNodes([]string{nodeURL(0), nodeURL(1)})
-		old, next := n.all[0], n.all[1]
-		for range followAfter {
-			n.answered(old, old.url)
-		}
-		for _, want := range []*node{next, old} {
-			n.failed(next, "", 0)
-			time.Sleep(time.Second)
-			n.answered(old, next.url)
-			if got, _ := n.pick(nil); got != want {
-				t.Errorf("picked %s, want %s", got.url, want.url)
-			}
-		}
-	})
-}
-
 func TestAPatientKeepaliveReachesTheThirdNodeInTime(t *testing.T) {
 	for _, ttl := range []time.Duration{2 * time.Second, 5 * time.Second, 8 * time.Second, DefaultTTL, time.Minute} {
 		testenv.Bubble(t, func(t *testing.T) {

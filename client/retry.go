@@ -64,6 +64,9 @@ func (c *Client) do(ctx context.Context, r *call) (*wire.Response, error) {
 	if r.isCommand() {
 		c.warnIfBypassingTest()
 	}
+	if !r.Urgent && !r.attempted { // the latter is the next poll of a waiting acquire
+		c.nodes.noteRequest()
+	}
 	defer c.noteConnected()
 	if r.inSession {
 		return c.doAfterClose(ctx, r)
@@ -80,7 +83,7 @@ func (c *Client) doAfterClose(ctx context.Context, r *call) (*wire.Response, err
 		if _, ends := ctx.Deadline(); !ends && time.Now().After(warnAt) {
 			c.warnNoNode(r)
 		}
-		next, pause := c.nodes.pick(nil)
+		next, pause := c.nodes.pickFor(r)
 		// Nodes are also paused for refusing commands, and may well renew a session meanwhile.
 		if r.Urgent && len(failed.nodes) == 0 {
 			pause = 0
@@ -213,7 +216,7 @@ type outcome struct {
 // judge returns the outcome of one attempt and records how the node did.
 func (c *Client) judge(r *call, at *node, response *wire.Response, err error) outcome {
 	if err != nil {
-		c.nodes.failed(at, "", 0)
+		c.nodes.failed(at, 0)
 		e, ok := errors.AsType[*wire.SendError](err)
 		return outcome{err: unreachable(err), mayBeApplied: mayBeApplied(r, err), permanent: ok && e.Permanent}
 	}
@@ -231,7 +234,7 @@ func (c *Client) judge(r *call, at *node, response *wire.Response, err error) ou
 		o.overloaded = true
 	case concernsNode(e):
 		o.permanent = isDenied(response.Status) || response.Node != "" && response.Status != http.StatusServiceUnavailable
-		c.nodes.failed(at, response.Leader, response.RetryAfter)
+		c.nodes.failed(at, response.RetryAfter)
 		return o
 	default:
 		o.final = true

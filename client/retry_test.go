@@ -185,59 +185,6 @@ func TestAnOverloadedCallWaitsAndTheNodeServesOthers(t *testing.T) {
 	})
 }
 
-func TestTheLeaderIsFollowed(t *testing.T) {
-	for _, tc := range []struct {
-		name   string
-		leader string
-		want   int
-	}{
-		{"to a configured node", "http://N3/", 2},
-		{"nowhere else", "http://evil", 0},
-	} {
-		t.Run(tc.name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T, f *fake, c *Client, _ *bubbleClock) {
-				f.react(func(r *request) reaction {
-					return reaction{header: map[string]string{api.HeaderLeader: tc.leader}}
-				})
-				for range followAfter + 1 {
-					if _, err := c.Check(t.Context(), api.Check{Key: "k", Token: 1}); err != nil {
-						t.Fatal(err)
-					}
-				}
-				if sent := f.seen(""); sent[followAfter-1].node != 0 || sent[followAfter].node != tc.want {
-					t.Errorf("the last calls went to nodes %d and %d, want 0 and %d",
-						sent[followAfter-1].node, sent[followAfter].node, tc.want)
-				}
-			})
-		})
-	}
-}
-
-func TestADeadLeaderIsSkipped(t *testing.T) {
-	inBubble(t, func(t *testing.T, f *fake, c *Client, _ *bubbleClock) {
-		f.servers[1].Close()
-		leader := nodeURL(1)
-		f.react(func(r *request) reaction {
-			return reaction{header: map[string]string{api.HeaderLeader: leader}}
-		})
-		for range 20 {
-			if _, err := c.Check(t.Context(), api.Check{Key: "k", Token: 1}); err != nil {
-				t.Fatal(err)
-			}
-		}
-		leader = nodeURL(2)
-		for range 2 {
-			if _, err := c.Check(t.Context(), api.Check{Key: "k", Token: 1}); err != nil {
-				t.Fatal(err)
-			}
-		}
-		all := f.seen("")
-		if len(all) != 22 || all[21].node != 2 {
-			t.Errorf("%d requests, the last at node %d", len(all), all[len(all)-1].node)
-		}
-	})
-}
-
 func firstNodeHangs() func(*request) reaction {
 	never := make(chan struct{})
 	return func(r *request) reaction {
@@ -328,14 +275,17 @@ func TestANodeDoesNotCountAsFailedWhenTheCallerGivesUp(t *testing.T) {
 
 func TestAWaitingAcquireIsResumedAtAnyNodeWithTheSameBody(t *testing.T) {
 	inBubble(t, func(t *testing.T, f *fake, c *Client, _ *bubbleClock) {
-		c.nodes.answers = followAfter
 		f.take("a", "other")
 		time.AfterFunc(25*time.Second, func() { f.free("a") })
+		var polls [3]int
 		f.react(func(r *request) reaction {
 			if !r.is("/v1/locks/acquire") {
 				return reaction{}
 			}
-			return reaction{header: map[string]string{api.HeaderLeader: nodeURL((r.node + 1) % 3)}}
+			if polls[r.node]++; r.node < 2 && polls[r.node] > 1 {
+				return reaction{problem: api.CodeShuttingDown}
+			}
+			return reaction{}
 		})
 		g := mustLock(t, c, "a")
 		sent := f.seen("/v1/locks/acquire")
@@ -346,7 +296,7 @@ func TestAWaitingAcquireIsResumedAtAnyNodeWithTheSameBody(t *testing.T) {
 				t.Errorf("bodies differ:\n%s\n%s", sent[0].raw, r.raw)
 			}
 		}
-		if slices.Sort(at); !slices.Equal(at, []int{0, 1, 2}) {
+		if slices.Sort(at); !slices.Equal(slices.Compact(at), []int{0, 1, 2}) {
 			t.Errorf("asked nodes %v", at)
 		}
 		mustRelease(t, g)

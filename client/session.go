@@ -157,7 +157,6 @@ func (c *Client) openSession(ctx context.Context, ttl time.Duration, reserve boo
 	parent := context.Background()
 	if joblease.IsMarked(ctx) {
 		parent = joblease.Mark(parent)
-		c.nodes.stay()
 	}
 	s.ctx, s.cancel = context.WithCancelCause(parent)
 	return s, nil
