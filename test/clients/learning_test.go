@@ -3,7 +3,6 @@ package clients
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 
@@ -12,16 +11,6 @@ import (
 	"lockd/test/badnode"
 	"lockd/test/real"
 )
-
-// askedForVoters returns how often the node has named the voters.
-func askedForVoters(n *real.Node) (times int) {
-	_, metrics := n.Get("/metrics")
-	pattern := regexp.MustCompile(`lockd_http_requests_total{route="[A-Z ]*/v1/voters",status="200"} (\d+)`)
-	if m := pattern.FindSubmatch(metrics); m != nil {
-		times, _ = strconv.Atoi(string(m[1])) // they are digits
-	}
-	return times
-}
 
 // holdAt starts a holder that has the credentials and only these addresses.
 func (x *trial) holdAt(name string, ttl float64, addresses ...string) *driver {
@@ -35,7 +24,7 @@ func learnsVoters(x *trial) {
 	// A keepalive gets a quarter of the TTL, which must cover a young JVM's handshake with the learned node.
 	ttl := client.DefaultTTL.Seconds()
 	holder := x.holdAt(name, ttl, gone, given.URL)
-	x.Await(patience, "the client has used a first list", func() bool { return askedForVoters(given) >= 2 })
+	x.Await(patience, "the client has used a first list", func() bool { return requestsAt(given, "/v1/voters") >= 2 })
 	given.Kill()
 	x.env = append(x.env, "LOCKD_ADDR="+x.URLs())
 	x.start(job{Wait: new(ttl + 1)}).want("refused occupied")

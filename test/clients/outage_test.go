@@ -129,19 +129,26 @@ func leavesSilentNode(x *trial) {
 		d.do(step{Do: "release"}).want("released")
 	}
 
-	// The same for a leader that is paused, with a limited wait.
+	// The same for a leader that is paused, with a limited wait. One waiter uses the leader, and one a follower.
 	followers := x.Followers()
 	other, err := client.New(client.Config{Addrs: []string{followers[0].URL, followers[1].URL}})
 	x.must(err)
 	defer other.Close(x.Context())
 	holder, err = other.Lock(x.Context(), name)
 	x.must(err)
-	x.env = append(x.env, "LOCKD_ADDR="+x.URLs())
-	d := x.console().do(step{Do: "lock", Options: options{"wait": 60}})
-	x.await(1, 1)
+	waiters = nil
+	for _, first := range []*real.Node{leader, followers[0]} {
+		_, open := x.startAt(first)
+		waiters = append(waiters, x.console().do(step{Do: "lock", Options: options{"shared": true, "wait": 60}}))
+		x.await(1, len(waiters))
+		open()
+	}
 	pause(leader)
 	defer resume(leader)
 	began = time.Now()
 	x.must(holder.Release(x.Context()))
-	d.wantBy(began, max(leaveSilent, time.Since(began)+time.Second), "held .*") // the election may be slower
+	limit := max(leaveSilent, time.Since(began)+time.Second) // the election may be slower
+	for _, d := range waiters {
+		d.wantBy(began, limit, "held .*")
+	}
 }

@@ -107,12 +107,17 @@ func newTrial(t *testing.T, command []string, closed bool) *trial {
 		x.Cluster = real.New(t, binaries, 3)
 	}
 	x.StartAll()
+	x.connect(config)
+	return x
+}
+
+// connect gives all addresses to the drivers and to admin.
+func (x *trial) connect(config client.Config) {
 	x.env, config.Addrs = []string{"PYTHONPATH=site", "LOCKD_ADDR=" + x.URLs()}, client.SplitAddrs(x.URLs())
 	var err error
 	x.admin, err = client.New(config)
 	x.must(err)
-	t.Cleanup(func() { _ = x.admin.Close(x.Context()) }) // which is done: the cluster may be dead
-	return x
+	x.Cleanup(func() { _ = x.admin.Close(x.Context()) }) // which is done: the cluster may be dead
 }
 
 func (x *trial) must(err error) {

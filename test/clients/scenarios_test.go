@@ -56,7 +56,7 @@ var scenarios = []struct {
 	{name: "threads exclude each other while leaders die", run: func(x *trial) { excludesUnderKills(x, 4) }},
 	{name: "a crowd takes turns while leaders die", run: func(x *trial) { excludesUnderKills(x, 48) }},
 	{name: "repeats a command exactly once", run: repeatsOnce},
-	{name: "follows the leader", run: followsLeader},
+	{name: "uses the leader only while it is busy", run: usesLeaderWhileBusy},
 	{name: "passes over bad nodes", run: passesBadNodes},
 	{name: "passes over a node that hangs behind a name for all", run: usesOneNameForAll},
 	{name: "obeys HTTP_PROXY", run: obeysProxyVariables},
@@ -301,27 +301,14 @@ func waitsForSlowDisks(x *trial) {
 	}
 }
 
-func followsLeader(x *trial) {
-	var asked atomic.Int32
-	follower := badnode.Proxy(func(node http.Handler, w http.ResponseWriter, r *http.Request) {
-		asked.Add(1)
-		withoutStream(node, w, r)
-	})(x.T, x.Followers()[0].URL)
-	x.env = append(x.env, "LOCKD_ADDR="+follower+","+x.URLs())
-	for d := x.start(job{Workers: 1}); d.next() != "in 30"; d.want("out .*") {
-	}
-	if asked.Load() > 10 {
-		x.Errorf("%d requests went to a follower", asked.Load())
-	}
-}
-
 func passesBadNodes(x *trial) {
 	authority := filepath.Join(x.TempDir(), "ca.pem")
 	x.must(os.WriteFile(authority, badnode.Authority(), 0o600))
 	for kinds := range slices.Chunk(badnode.Kinds(), 4) {
 		var started []*driver
 		for _, kind := range kinds {
-			x.env = append(x.env, "LOCKD_CACERT="+authority, "LOCKD_ADDR="+kind.Start(x.T, x.Nodes[0].URL)+","+x.URLs())
+			addresses := kind.Start(x.T, x.Nodes[0].URL) + "," + x.lateLink(x.Nodes[1])
+			x.env = append(x.env, "LOCKD_CACERT="+authority, "LOCKD_ADDR="+addresses)
 			started = append(started, x.start(job{Names: []string{kind.Name}}).tell("release"))
 		}
 		for _, d := range started {

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from operator import itemgetter
 from typing import Any, Callable, Coroutine, NamedTuple, TypeVar, Union
 
+from ._choice import Choice
 from ._cluster import NODE_URL, Cluster, now, without_lane
 from ._dial import count_lanes, prefetch
 from ._errors import Refused, Unavailable
@@ -18,7 +19,7 @@ from ._limits import ATTEMPT, Limit, Overdue, Slots
 from ._loop import sleep, wait_for, wake
 from ._options import duration
 from ._seqs import Seqs
-from ._stream import Stream
+from ._stream import Moved, Stream
 from ._wire import Reading
 from ._worker import TICK, warn, worker
 
@@ -32,7 +33,7 @@ POLL = 5.0  # how long a node may hold back its answer to a waiting request
 FIRST_POLL = 0.2  # the same, until the request is known to be queued
 MAX_REQUESTS = 40  # connections in use, without keepalives and probes
 MAX_POLLS = 16  # how many of these may wait for a lock
-BUSY = 16  # with that many calls under way, commands share the stream, which costs less than a request for each
+CROWD = 16  # with that many calls under way, commands share the stream, which costs less than a request for each
 MAX_STREAMED = 256  # commands on the stream that are neither queued nor decided
 MAX_STREAMED_LENGTH = 16 << 10  # a longer body could make the node close the stream
 REPORT_EVERY = 16  # one of that many commands on the stream says which responses the cluster may forget
@@ -85,10 +86,11 @@ class Health:
     asked: float = -PROBE
     heard: float = 0
     knew_leader: float = 0
+    misses: int = 0  # probes in a row that have found no leader; one may have met an election
 
     def is_in_doubt(self, time: float) -> bool:
-        """Reports whether a recent probe is still unanswered, or has found no leader."""
-        return self.knew_leader < self.asked and time - self.asked < 2 * ATTEMPT
+        """Reports whether a recent probe is still unanswered, or is the second to find no leader."""
+        return (self.is_probing or self.misses >= 2) and time - self.asked < 2 * ATTEMPT
 
 
 def confirm_report(call: Call, body: dict[str, Any] | None, response: Response) -> None:
@@ -100,7 +102,7 @@ class Caller:
     """Sends the requests of one client."""
 
     def __init__(self, cluster: Cluster) -> None:
-        self.cluster, self.pool = cluster, Pool(cluster)
+        self.cluster, self.pool, self.choice = cluster, Pool(cluster), Choice(cluster)
         self.stream: Stream | None = None
         self._slots, self._polls, self._pausing = Slots(MAX_REQUESTS), 0, 0
         self._stream_slots = Slots(MAX_STREAMED)
@@ -132,6 +134,8 @@ class Caller:
     async def call(self, call: Call) -> Answer:
         """Sends a request to one node after the other, until it is granted or refused."""
         failures: dict[str, Exception] = {}
+        if not call.is_keepalive:
+            self.choice.note_request()
         while True:
             address, sent, headers, outcome = await self._attempt(call)
             if isinstance(outcome, Response):
@@ -142,6 +146,8 @@ class Caller:
                     return Answer(outcome.body, sent)
                 failures.clear()
                 await self._pause_polling(call.limit, sent)
+                continue
+            if isinstance(outcome, Moved):
                 continue
             call.failures += 1
             is_denied = isinstance(outcome, Refused) and outcome.code == "unauthenticated"
@@ -183,13 +189,13 @@ class Caller:
         return self.stream if limit.queued_at is not None and self.stream and self.stream.is_open else None
 
     @property
-    def is_busy(self) -> bool:
-        return len(self._waiting) >= BUSY
+    def is_crowded(self) -> bool:
+        return len(self._waiting) >= CROWD
 
     def _stream_for_command(self, call: Call) -> Stream | None:
         """Returns the stream if the first attempt at a command should use it."""
         stream = self.stream
-        if not stream or not stream.is_open or not self.is_busy or self.cluster.is_avoided(stream.address):
+        if not stream or not stream.is_open or not self.is_crowded or self.choice.is_avoided(stream.address):
             return None
         is_first = not call.failures and call.limit.queued_at is None
         is_plain = call.seqs and not call.gives_up and len(ascii(call.body)) <= MAX_STREAMED_LENGTH
@@ -268,10 +274,12 @@ class Caller:
         return address, sent, headers, outcome
 
     def _pick(self, call: Call) -> str:
+        if not call.is_keepalive:
+            return self.choice.pick()
         reserve = self.pool.reserve
-        if call.is_keepalive and reserve and not self.cluster.is_avoided(reserve.address):
-            return reserve.address
-        return self.cluster.pick()
+        if reserve and self.choice.is_busy() and not self.choice.is_avoided(reserve.address):
+            return reserve.address  # if it were closed, another call might take its file
+        return self.choice.own()
 
     def _body(self, call: Call, polls: bool, with_report: bool) -> dict[str, Any] | None:
         """Returns the body of an attempt. Copies of a command may differ in what this adds."""
@@ -297,7 +305,7 @@ class Caller:
                 connection.close()
                 return error
             self.pool.put(connection)
-            self.cluster.leader = response.leader or ""
+            self.choice.leader = response.leader or ""
             return response
 
         async def use_new() -> Response | Exception:
@@ -313,6 +321,7 @@ class Caller:
     def _note_service(self, call: Call, address: str, sent: float, response: Response) -> None:
         limit, time = call.limit, worker.awake()
         self._failures.pop(address, None)
+        self.choice.served_at = sent
         self._learn_soon(address)
         if sent >= self._prefetch_at:
             self._prefetch()
@@ -334,10 +343,10 @@ class Caller:
         error, nodes = failures[address], len(self.cluster.addresses)
         self._failures[address] = str(error) or type(error).__name__
         denied = sum(isinstance(f, Refused) and f.code == "unauthenticated" for f in failures.values())
-        if 2 * denied > (self.cluster.voters or nodes):
+        if 2 * denied > (len(self.cluster.voters) or nodes):
             raise error
         if not is_out_of_files(error):
-            self.cluster.note_failure(address)
+            self.choice.note_failure(address)
             if not isinstance(error, Refused):
                 close_idle(self.pool)  # a restart or a new route has cut those connections, too
         is_untrusted = sum(isinstance(f, ssl.SSLCertVerificationError) for f in failures.values()) == nodes
@@ -413,10 +422,12 @@ class Caller:
         # A proxy may pass /livez although it delivers nothing else.
         response = await self._read_from(address, "/v1/leader", 2 * ATTEMPT)
         health.is_probing = False
+        health.misses += 1
         if response:
             health.heard = worker.awake()
             if response.status == 200:
                 health.knew_leader = self._knew_leader = health.heard
+                health.misses = 0
 
     async def _read_from(self, address: str, path: str, timeout: float) -> Response | None:
         """Asks one node once. A failure does not count against the node."""

@@ -18,7 +18,6 @@ from ._errors import Error
 from ._text import decode
 
 LOCAL_CLUSTER = ["http://127.0.0.1:7410", "http://127.0.0.1:7420", "http://127.0.0.1:7430"]
-AVOID = 10.0  # how long a leader that has failed is asked only after the others
 MAX_LANES = 8
 REREAD = 1.0  # how often the credentials and the CA file are read while the nodes accept them
 NODE_URL = re.compile(r"https://([\w.-]+|\[[0-9a-f:.]+\])(:\d{1,5})?", re.ASCII)  # only proxies have paths
@@ -91,15 +90,14 @@ class Cluster:
         own = addresses or os.getenv("LOCKD_ADDR", "").strip()
         self._has_own_addresses = bool(own)
         self.given = check_addresses(own or found.get("addresses") or LOCAL_CLUSTER, bool(self._token))
-        self._failed_at = dict.fromkeys(self.given, -AVOID)
+        self.addresses = self.given  # also those that were learned, and lanes
         self._ca_file = os.getenv("LOCKD_CACERT", "")
         self._ca = self._read_ca(found)
         self.tls = self._trust(self._ca) if self._ca_file or self._ca else None
         if not self.tls and any(urlsplit(address).scheme == "https" for address in self.given):
             self.tls = ssl.create_default_context()  # slow with the system's authorities
         self.may_learn = self._is_safe_to_learn()
-        self.voters = 0
-        self.leader = ""
+        self.voters: list[str] = []  # in lower case
 
     def _read_ca(self, credentials: dict[str, Any]) -> bytes:
         return Path(self._ca_file).read_bytes() if self._ca_file else (credentials.get("ca") or "").encode()
@@ -130,43 +128,17 @@ class Cluster:
         self.given = given
         self.may_learn = self._is_safe_to_learn()
         if has_moved or not self.may_learn:
-            self._failed_at = {url: self._failed_at.get(url, -AVOID) for url in given}
-            self.voters = 0
-
-    @property
-    def addresses(self) -> list[str]:
-        return list(self._failed_at)
-
-    def pick(self) -> str:
-        """Returns the leader, or else the node whose last failure is the oldest."""
-        leader, failed_at = self.leader, self._failed_at
-        if leader in failed_at and leader in self.given and now() - failed_at[leader] >= AVOID:
-            return leader
-        best = min(failed_at, key=failed_at.__getitem__)
-        if best not in self.given and leader in failed_at and now() - failed_at[leader] >= AVOID:
-            return leader  # a learned leader is followed only after the given nodes have failed
-        return best
+            self.addresses, self.voters = given, []
 
     def add_lanes(self, count: Callable[[str], int]) -> None:
         """Counts each address of a host as a node, URL#1 and so on, so that one that hangs is avoided like any other."""
-        for address in self.given:
-            for lane in range(1, min(count(address), MAX_LANES)):
-                self._failed_at.setdefault(f"{address}#{lane}", -AVOID)
-
-    def note_failure(self, address: str) -> None:
-        if address in self._failed_at:  # it may have been forgotten meanwhile
-            self._failed_at[address] = now()
-
-    def is_avoided(self, address: str) -> bool:
-        return now() - self._failed_at.get(address, now()) < AVOID
+        lanes = [f"{url}#{lane}" for url in self.given for lane in range(1, min(count(url), MAX_LANES))]
+        self.addresses = list(dict.fromkeys(self.addresses + lanes))
 
     def set_voters(self, voters: list[str], new: list[str]) -> None:
         """Replaces the learned nodes with `new`."""
-        # `pick` tries the voters first. The other addresses may be those of machines that are gone.
-        lanes = [url for url in self._failed_at if "#" in url]
-        in_order = sorted(self.given + new + lanes, key=lambda url: url.lower() not in voters)
-        self._failed_at = {url: self._failed_at.get(url, -AVOID) for url in in_order}
-        self.voters = len(voters)
+        self.addresses = self.given + new + [url for url in self.addresses if "#" in url]
+        self.voters = voters
 
     def headers(self, max_age: float = REREAD) -> dict[str, str]:
         """Returns the headers of a request. It first reads the files again if that is `max_age` ago."""

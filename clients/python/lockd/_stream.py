@@ -20,6 +20,10 @@ CONTINUATION, TEXT, CLOSE, PING, PONG = 0, 1, 8, 9, 10  # opcodes of RFC 6455
 MAX_MESSAGE_BYTES = 128 << 10  # before the last request is added
 
 
+class Moved(ConnectionError):
+    """The client has closed the stream, in order to open another. Its node has not failed."""
+
+
 def frame(opcode: int, payload: bytes) -> bytes:
     size, mask = len(payload), os.urandom(4)
     if size < 126:
@@ -100,12 +104,12 @@ class Stream:
     def _is_over(self, number: int) -> bool:
         return number not in self._unanswered or self._unanswered[number].done()
 
-    def close(self) -> None:
+    def close(self, why: type[ConnectionError] = ConnectionError) -> None:
         self.is_open = False
         self._connection.close()
         while self._unanswered:
             if not (future := self._unanswered.popitem()[1]).done():
-                future.set_exception(ConnectionError("the stream was closed"))
+                future.set_exception(why("the stream was closed"))
 
     def _queue(self, request: dict[str, Any]) -> None:
         if not self._outbox:

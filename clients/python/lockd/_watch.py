@@ -13,7 +13,7 @@ from ._http import FAILURES, Response, connect, discard
 from ._limits import ATTEMPT
 from ._loop import sleep, wait_for
 from ._session import Session
-from ._stream import Stream
+from ._stream import Moved, Stream
 from ._worker import TICK, worker
 
 # A proxy may answer pings itself, so the probe is a request. Nodes answer it without their leader.
@@ -26,7 +26,7 @@ async def watch(caller: Caller, sessions: Callable[[], list[Session]]) -> None:
     pause, due = TICK, now()
     while before := {claim for session in sessions() for claim in session.claims}:  # short locks need no stream
         await sleep(TICK)
-        is_wanted = any(session.id and (caller.is_busy or session.claims & before) for session in sessions())
+        is_wanted = any(session.id and (caller.is_crowded or session.claims & before) for session in sessions())
         if is_wanted and now() >= due:
             began = now()
             with suppress(asyncio.TimeoutError, *FAILURES):
@@ -51,7 +51,7 @@ async def use_stream(caller: Caller, sessions: Callable[[], list[Session]]) -> N
                 stream.close()
 
     cluster, headers = caller.cluster, caller.cluster.headers()
-    opening = caller.spawn(connect(cluster.pick(), cluster.tls))
+    opening = caller.spawn(connect(caller.choice.pick(), cluster.tls))
     try:
         stream = Stream(await wait_for(opening, ATTEMPT), on_loss)
     except (asyncio.CancelledError, asyncio.TimeoutError):
@@ -63,7 +63,7 @@ async def use_stream(caller: Caller, sessions: Callable[[], list[Session]]) -> N
         watched: set[Session] = set()
         probed = worker.awake()
         # After a new token, the waiting requests must be sent again before the old one is revoked.
-        while stream.is_open and sessions() and headers == cluster.headers():
+        while stream.is_open and sessions() and headers == cluster.headers() and stream.address == caller.choice.pick():
             wanted = {session for session in sessions() if session.id and not session.to_open}
             for session in wanted - watched:  # the node watches what was kept alive over the stream
                 response = stream.send("POST", f"/v1/sessions/{session.id}/keepalive")
@@ -81,6 +81,7 @@ async def use_stream(caller: Caller, sessions: Callable[[], list[Session]]) -> N
                 await worker.rest(min(next_probe, stream.heard + PROBE_EVERY + ATTEMPT) - time, listener)
             else:
                 await asyncio.wait([listener], timeout=TICK)
+        stream.close(Moved)
     finally:
         caller.stream = None
         stream.close()

@@ -3,6 +3,7 @@ import { X509Certificate } from "node:crypto";
 import { statSync } from "node:fs";
 import { Attempt, type Request } from "./attempt.js";
 import type { Cancellation } from "./cancellation.js";
+import { Choice } from "./choice.js";
 import { awake, measureStalls, now, whenDue } from "./clock.js";
 import { isOutOfFiles, type Pool, type StartRequest, startRequest } from "./connections.js";
 import { Deadline, PROBE_EVERY_MS, PROBE_MS } from "./deadline.js";
@@ -25,8 +26,6 @@ const POLL_MS = 5000;
 const PROBE_SHARED_MS = 200;
 /** How many different configurations the process remembers. */
 const MAX_CLUSTERS = 64;
-/** How long a leader that has failed is asked only after the others. */
-const AVOID_MS = 10_000;
 /** The shortest time between two questions for the voters. */
 const LEARN_EVERY_MS = 4000;
 /** The shortest time between two checks for names that are due for a lookup. */
@@ -48,6 +47,8 @@ export interface CallOptions {
   pool?: Pool;
   /** For an acquire that waits: until when, by the clock `now`, the node may hold back "queued". */
   pollUntil?: number;
+  /** The request is queued already, so it does not make the client busy. */
+  isPoll?: boolean;
   signal?: Cancellation;
   attemptMs?: number;
   /** A command waits for disks, and so would a copy. It therefore stays with a node that answers probes. */
@@ -110,6 +111,7 @@ type Health = "serves" | "leaderless" | "silent";
 const clusters = new Map<string, Cluster>();
 
 export class Cluster {
+  readonly choice = new Choice();
   readonly #credentials?: string;
   readonly #caFile?: string;
   /** The addresses do not come from the credentials. */
@@ -118,22 +120,18 @@ export class Cluster {
   #readAt = monotonic();
   /** The latest probes, by node. Calls share them. */
   readonly #probes = new Map<string, Promise<Health>>();
-  #failedAt = new Map<string, number>();
   #token?: string;
   #tokenReadAt = monotonic();
-  /** The other keys of #failedAt were learned, or are lanes. */
-  #given: string[] = [];
   /** When the client may ask for the voters again, by the clock `now`. */
   #learnAt = Infinity;
   #prefetchAt = 0;
-  #voters = 0;
   #hasWarned = false;
 
   /** Clients with the same configuration share one Cluster, and with it streams and keepalives. */
   static of(addresses: string[] | undefined, credentials: string | undefined, env: NodeJS.ProcessEnv): Cluster {
     const fresh = new Cluster(addresses, credentials, env);
     const sources = [fresh.#credentials || "", fresh.#caFile || "", fresh.#hasOwnAddresses];
-    const key = JSON.stringify([sources, fresh.#given, fresh.#token, fresh.#ca?.toString()]);
+    const key = JSON.stringify([sources, fresh.choice.given, fresh.#token, fresh.#ca?.toString()]);
     if (!clusters.has(key)) clusters.set(key, fresh);
     if (clusters.size > MAX_CLUSTERS) clusters.delete([...clusters.keys()][0]);
     return clusters.get(key)!;
@@ -157,11 +155,11 @@ export class Cluster {
   #setGiven(given: string[]): void {
     // TLS must keep the token from every host that the cluster's own CA does not vouch for.
     const mayLearn = isOwnAuthority(this.#ca) && given.every((url) => NODE_URL.test(url));
-    if (!mayLearn || given.join() !== this.#given.join()) {
-      this.#failedAt = new Map(given.map((url) => [url, this.#failedAt.get(url) ?? -AVOID_MS]));
-      this.#voters = 0;
+    if (!mayLearn || given.join() !== this.choice.given.join()) {
+      this.choice.all = given;
+      this.choice.voters = [];
     }
-    this.#given = given;
+    this.choice.given = given;
     this.#learnAt = mayLearn ? 0 : Infinity;
   }
 
@@ -185,30 +183,18 @@ export class Cluster {
     if (monotonic() - this.#readAt < REREAD_MS) return;
     this.#readAt = monotonic();
     const hasAddresses = !this.#hasOwnAddresses && found.addresses?.length;
-    const given = hasAddresses ? checkAddresses(found.addresses, Boolean(this.#token)) : this.#given;
+    const given = hasAddresses ? checkAddresses(found.addresses, Boolean(this.#token)) : this.choice.given;
     // A pipe could block.
     const ca = this.#caFile ? statSync(this.#caFile).isFile() && readText(this.#caFile) : found.ca;
     const hasNewCA = Boolean(ca) && ca !== this.#ca?.toString();
     if (hasNewCA) this.#ca = checkCertificates(ca);
-    if (hasNewCA || given.join() !== this.#given.join()) this.#setGiven(given);
-  }
-
-  /** Returns the leader, or else the node whose last failure is the oldest. It avoids the nodes in tried. */
-  pick(tried = new Set<string>()): string {
-    const untried = [...this.#failedAt].filter(([url]) => !tried.has(url));
-    const [best] = (untried.length > 0 ? untried : [...this.#failedAt])
-      .reduce((best, node) => (node[1] < best[1] ? node : best));
-    const { leader } = this.#transport;
-    // A learned leader is followed only after the given nodes have failed.
-    const follows = this.#given.includes(leader) || !this.#given.includes(best);
-    const isWell = monotonic() - (this.#failedAt.get(leader) ?? Infinity) >= AVOID_MS;
-    return follows && isWell && !tried.has(leader) ? leader : best;
+    if (hasNewCA || given.join() !== this.choice.given.join()) this.#setGiven(given);
   }
 
   /** Returns all nodes. Each address of a host counts as one, so that one that hangs is avoided like any other. */
   #nodes(): string[] {
-    for (const lane of this.#given.flatMap(lanesOf)) this.#failedAt.set(lane, this.#failedAt.get(lane) ?? -AVOID_MS);
-    return [...this.#failedAt.keys()];
+    this.choice.all = [...this.choice.all, ...this.choice.given.flatMap(lanesOf)];
+    return this.choice.all;
   }
 
   readonly #request: StartRequest = (method, url, headers, pool = "commands") => {
@@ -231,6 +217,7 @@ export class Cluster {
     const stopMeasuring = measureStalls();
     try {
       const { deadline = new Deadline(), pool = "commands" } = options;
+      if (pool === "commands" && !options.isPoll) this.choice.noteRequest();
       return await this.#retry({ method, path, body, pool }, deadline, options);
     } finally {
       stopMeasuring();
@@ -248,8 +235,8 @@ export class Cluster {
       signal?.throwIfAborted();
       this.#refresh();
       const token = this.#token;
-      const address = this.pick(tried);
-      let nodes = this.#failedAt.size;
+      const address = this.choice.pick(tried, request.pool === "commands" ? this.#transport.leader : "");
+      let nodes = this.choice.all.length;
       const sent = now();
       // After a failure, a prompt "queued" shows that the outage is over.
       const pollMs = pollUntil && (attempts > 1 ? 0 : Math.max(Math.min(pollUntil - sent, POLL_MS), 0));
@@ -257,6 +244,7 @@ export class Cluster {
         const timeoutMs = attemptMs * (attempts > nodes ? 2 : 1);
         const answer = await this.#attempt(address, { pollMs, ...request }, timeoutMs, deadline, options);
         deadline.noteAnswer();
+        this.choice.noteAnswer();
         if (now() >= this.#learnAt) void this.#learnFrom(address);
         if (sent >= this.#prefetchAt) this.#prefetch();
         if (isPaced) await pace(); // a stream delivers many answers at once
@@ -275,12 +263,12 @@ export class Cluster {
         nodes = this.#nodes().length;
         if (error instanceof Refused) {
           const isWrongHost = error.code === "forbidden" && !error.problem.user;
-          const mostRefuseToken = 2 * count(/^unauthenticated$/) > (this.#voters || nodes);
+          const mostRefuseToken = 2 * count(/^unauthenticated$/) > (this.choice.voters.length || nodes);
           if (!(isWrongHost || isRefused(error, ...RETRY_CODES)) || mostRefuseToken) throw error;
         }
         // A flood of the client's own requests must not drive its keepalives away from a good node.
         const isNodesFault = !isRefused(error, "overloaded") && !isOutOfFiles(error);
-        if (isNodesFault && this.#failedAt.has(address)) this.#failedAt.set(address, monotonic());
+        if (isNodesFault) this.choice.noteFailure(address);
       }
       if (tried.add(address).size >= nodes) tried.clear();
       if (!deadline.allowsRetry() || count(/CERT|SIGNATURE/) === nodes) {
@@ -301,20 +289,24 @@ export class Cluster {
     const abort = () => attempt.abort(new Error("no answer"));
     const answerDue = attempt.startedAt + (request.pollMs ?? 0);
     let [end, isOver, othersServe] = [attempt.startedAt + timeoutMs, false, false];
+    let former: Health = "serves";
     const noteLeader = () => deadline.noteLeader(awake() < answerDue);
     const probe = async () => {
       const found = await this.#probe(address);
       if (found === "serves") {
         noteLeader();
         onProgress?.();
-      } else {
-        // The cluster may be well, and this node alone cut off.
+      } else if (found === "leaderless" && othersServe) {
+        abort();
+      } else if (found === "silent" || former !== "serves") {
+        // The cluster may be well, and this node alone cut off. A single probe may just have met an election.
         this.#nodes().filter((other) => other !== address).forEach(async (other) => {
           if ((await this.#probe(other)) !== "serves") return;
           othersServe = true;
           noteLeader();
         });
       }
+      former = found;
       if (isOver) return;
       if (found === "serves" || (found === "leaderless" && !othersServe)) {
         end = Math.max(end, Math.min(awake() + ATTEMPT_MS, this.#transport.silence.waitLimit(attempt)));
@@ -339,7 +331,7 @@ export class Cluster {
 
   #prefetch(): void {
     this.#prefetchAt = now() + PREFETCH_EVERY_MS;
-    void prefetch([...this.#failedAt.keys()]);
+    void prefetch(this.choice.all);
   }
 
   /** Replaces the learned nodes with the voters that a node names. If it does not tell, they stay. */
@@ -347,18 +339,15 @@ export class Cluster {
     this.#learnAt = now() + LEARN_EVERY_MS;
     const got = await this.#askForVoters(address, ATTEMPT_MS);
     if (!got) return;
-    const given = this.#given.map((url) => url.toLowerCase());
+    const given = this.choice.given.map((url) => url.toLowerCase());
     const others = given.filter((url) => !got.voters.includes(url));
     const suspects = got.isProxy || got.voters.every((url) => given.includes(url)) ? [] : others;
     const answers = await Promise.all(suspects.map((url) => this.#askForVoters(url, PROXY_TIMEOUT_MS)));
     if (this.#learnAt === Infinity) return; // the CA has changed meanwhile
     const voters = [got, ...answers].some((answer) => answer?.isProxy) ? [] : got.voters;
     const learned = voters.filter((url) => !given.includes(url));
-    // pick tries the voters first. The other addresses may be those of machines that are gone.
-    const rank = (url: string) => (voters.includes(url.toLowerCase()) ? 0 : 1);
-    const inOrder = [...this.#given, ...learned, ...this.#given.flatMap(lanesOf)].sort((a, b) => rank(a) - rank(b));
-    this.#failedAt = new Map(inOrder.map((url) => [url, this.#failedAt.get(url) ?? -AVOID_MS]));
-    this.#voters = voters.length;
+    this.choice.all = [...this.choice.given, ...learned, ...this.choice.given.flatMap(lanesOf)];
+    this.choice.voters = voters;
     this.#prefetch();
     if (others.length > 0 && 2 * (voters.length - learned.length) < voters.length && !this.#hasWarned) {
       this.#hasWarned = true;

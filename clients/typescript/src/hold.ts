@@ -235,8 +235,8 @@ export class Hold {
     const { id: session, toOpen: open } = this.#session;
     const body: Json = { run_id: this.runId, session, open, seq: 1, ...this.#names, ...fields };
     const pollUntil = fields.wait ? waitEnd + WAIT_SLACK_MS : undefined;
-    const send = async (body: Json, pollUntil?: number) =>
-      (await this.#cluster.call("POST", this.#path + "/acquire", body, { signal, deadline, pollUntil })).body;
+    const send = async (body: Json, pollUntil?: number, isPoll?: boolean) =>
+      (await this.#cluster.call("POST", this.#path + "/acquire", body, { signal, deadline, pollUntil, isPoll })).body;
     let isOverdue = false;
     try {
       let answer = await send(body, pollUntil);
@@ -245,7 +245,7 @@ export class Hold {
         isOverdue = now() >= waitEnd + WAIT_SLACK_MS;
         // A try gets the refusal that the cluster is late with, or a grant that has just been made.
         if (isOverdue) answer = await send({ ...body, wait: undefined, latest: undefined, seq: 2 });
-        else answer = await send(body, pollUntil);
+        else answer = await send(body, pollUntil, true);
       }
       this.#session.toOpen = undefined;
       if (body.any) narrowClaim(this.#claim, answer.locks.map(({ ref }: Json) => `ref ${ref}`));

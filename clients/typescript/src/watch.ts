@@ -39,13 +39,13 @@ async function watchAll(cluster: Cluster, locks: Map<string, Held>): Promise<voi
   if (held.size === 0) process.off("beforeExit", releaseAll);
 }
 
-/** Tells locks of their losses, until none is left or the stream fails. */
+/** Tells locks of their losses, until none is left, the stream fails, or the client leaves its node. */
 async function watch(cluster: Cluster, locks: Map<string, Held>): Promise<void> {
-  const address = cluster.pick();
+  const address = cluster.choice.own;
   const stream = await cluster.openStream(address);
   stream.onLoss = (session) => locks.get(session)?.lose();
   let watched = new Set<string>();
-  while (stream.isOpen && locks.size > 0) {
+  while (stream.isOpen && locks.size > 0 && address === cluster.choice.own) {
     const added = [...locks.keys()].filter((session) => !watched.has(session));
     watched = new Set(locks.keys());
     while (added.length > 0) {

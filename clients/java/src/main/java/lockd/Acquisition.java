@@ -92,12 +92,12 @@ final class Acquisition {
                 "until_success", options.untilSuccess);
         isOverdue = false;
         try {
-            Json answer = send(hold, body);
+            Json answer = send(hold, body, false);
             while (answer.text("result").equals("queued")) {
                 hold.cancellation().sleep(REPEAT_MS);
                 // A try gets the refusal that the cluster is late with, or a grant that has just been made.
                 isOverdue = Clock.now() >= waitEnd + WAIT_SLACK_MS;
-                answer = send(hold, isOverdue ? body.with("wait", null, "latest", null, "seq", 2) : body);
+                answer = send(hold, isOverdue ? body.with("wait", null, "latest", null, "seq", 2) : body, true);
             }
             hold.accept(answer);
         } catch (InterruptedException | RuntimeException e) {
@@ -110,9 +110,10 @@ final class Acquisition {
         }
     }
 
-    private Json send(Hold hold, Json body) throws InterruptedException {
+    private Json send(Hold hold, Json body, boolean isPoll) throws InterruptedException {
         Call call = Call.command(request.path("acquire"), body, deadline).until(hold.cancellation());
         call.pollUntil = body.has("wait") ? waitEnd + WAIT_SLACK_MS : null;
+        call.isPoll = isPoll;
         return hold.cluster().call(call).body();
     }
 }

@@ -30,6 +30,7 @@ final class Attempt {
     private final long generation;
     private final long sentAt = System.nanoTime();
     private long end;
+    private Health former = Health.SERVES;
     private volatile boolean othersServe;
 
     /** {@code pollMs} is how long the node may hold back "queued", or null for a request that does not wait. */
@@ -95,10 +96,14 @@ final class Attempt {
         if (health == Health.SERVES) {
             noteLeader();
             call.onProgress.run();
-        } else { // the cluster may be well, and this node alone cut off
+        } else if (health == Health.LEADERLESS && othersServe) {
+            end = Clock.awake();
+        } else if (health == Health.SILENT || former != Health.SERVES) {
+            // The cluster may be well, and this node alone cut off. A single probe may just have met an election.
             cluster.nodes().all().stream().filter(other -> !other.equals(node)).map(cluster::probe)
                     .forEach(probe -> probe.thenAccept(this::noteOther));
         }
+        former = health;
         if (health == Health.SERVES || health == Health.LEADERLESS && !othersServe) {
             checkGeneration();
             end = Math.max(end, Math.min(Clock.awake(), answerDue + COMMAND_MS) + ATTEMPT_MS);

@@ -21,6 +21,8 @@ final class Call {
     long attemptMs = Attempt.ATTEMPT_MS;
     /** For an acquire that waits: until when, by Clock.now, the node may hold back the answer "queued". */
     Long pollUntil;
+    /** The request is queued already, so it does not make the client busy. */
+    boolean isPoll;
     /** Whether a timeout makes the client distrust its other connections. */
     boolean reportsSilence = true;
     /** The descriptors that the call may use if the process has no others. */

@@ -30,6 +30,7 @@ final class Cluster {
     private final Threads threads = new Threads();
     private final Ticker ticker = new Ticker(threads);
     private final Lookups lookups = new Lookups();
+    private final Traffic traffic = new Traffic();
     private final Exit exit = new Exit();
     private final Map<Long, Keeper> keepers = new ConcurrentHashMap<>();
     private final Connections connections;
@@ -106,12 +107,16 @@ final class Cluster {
     Answer call(Call call) throws InterruptedException {
         var failures = new LinkedHashMap<Node, Exception>();
         var tried = new HashSet<Node>();
+        boolean mayUseLeader = call.kind == Call.Kind.COMMAND || call.kind == Call.Kind.QUERY;
+        if (mayUseLeader && !call.isPoll) {
+            traffic.count();
+        }
         for (int attempts = 1;; attempts++) {
             call.cancellation.check();
             if (threads.isStopped()) {
                 throw LockdClient.closed();
             }
-            Node node = nodes.pick(tried);
+            Node node = nodes.pick(tried, mayUseLeader && traffic.isBusy());
             int count = nodes.all().size();
             long sent = Clock.now();
             Long pollMs = null;
@@ -122,6 +127,7 @@ final class Cluster {
             try {
                 Json body = new Attempt(this, node, call, pollMs, call.attemptMs * (attempts > count ? 2 : 1)).run();
                 call.deadline.noteAnswer();
+                nodes.noteAnswer();
                 voters.refresh(node);
                 nodes.prefetch();
                 if (call.kind != Call.Kind.KEEPALIVE) {

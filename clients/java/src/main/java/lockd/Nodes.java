@@ -8,16 +8,22 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.ThreadLocalRandom;
 
-/** Knows the nodes of a cluster, and which one to ask next. The methods that keepalives call take no lock. */
+/**
+ * Knows the nodes of a cluster, and which one to ask next, by the rule in clients/DESIGN.md. The methods that
+ * keepalives call take no lock.
+ */
 final class Nodes {
-    /** How long a leader that has failed is asked only after the others. */
+    /** How long a node that has failed is asked only after the others. */
     private static final long AVOID_MS = 10_000;
     private static final long PREFETCH_EVERY_MS = 300_000;
 
     private volatile List<Node> given;
     private volatile boolean mayLearn;
     private final Map<Node, Long> failedAt = new ConcurrentSkipListMap<>(Comparator.comparing(Node::toString));
+    /** They are random, so that clients neither start at the same node nor move to the same one. */
+    private final Map<Node, Long> ranks = new HashMap<>();
     /** The further addresses of the given names. */
     private final Map<Node, List<Node>> resolved = new HashMap<>();
     private final Lookups lookups;
@@ -28,13 +34,16 @@ final class Nodes {
     private volatile List<String> voters = List.of();
     private volatile List<Node> all;
     private volatile Node leader = new Node("");
+    private volatile Node own = new Node("");
+    /** When any node last served, by Clock.now. */
+    private volatile long servedAt;
 
     Nodes(List<String> addresses, boolean mayLearn, Lookups lookups, Threads threads) {
         this.lookups = lookups;
         resolver = new Loop(threads, "resolver", () -> needsResolving, this::resolveAll);
         given = addresses.stream().map(Node::new).toList();
-        all = given;
         this.mayLearn = mayLearn;
+        arrange();
         resolve();
     }
 
@@ -66,17 +75,37 @@ final class Nodes {
         return learned == 0 ? all.size() : learned;
     }
 
-    /** Returns the leader, or else the node whose last failure is the oldest. It avoids those in {@code tried}. */
-    Node pick(Set<Node> tried) {
+    /** Returns the node that the client uses until it fails. */
+    Node own() {
+        Node node = own;
+        if (!all.contains(node)) {
+            node = best(Set.of());
+            own = node;
+        }
+        return node;
+    }
+
+    /** Returns the leader for a busy client, and otherwise its own node. It avoids those in {@code tried}. */
+    Node pick(Set<Node> tried, boolean isBusy) {
         Node named = leader;
-        boolean isUsable = !tried.contains(named) && Clock.now() - failedAt(named) >= AVOID_MS;
-        if (isUsable && given.contains(named)) {
+        Node usual = own();
+        // A learned leader counts only after the given nodes have failed.
+        boolean isUsable = (given.contains(usual) ? given : all).contains(named) && !tried.contains(named);
+        if (isBusy && isUsable && Clock.now() - failedAt(named) >= AVOID_MS) {
             return named;
         }
-        Node best = all.stream().min(Comparator.<Node, Boolean>comparing(tried::contains).thenComparing(this::failedAt))
-                .orElseThrow();
-        // A learned leader is followed only after the given nodes have failed.
-        return isUsable && all.contains(named) && !given.contains(best) ? named : best;
+        return tried.contains(usual) ? best(tried) : usual;
+    }
+
+    /** Returns the first of the nodes whose last failure is the oldest. It forgets those that are long past. */
+    private Node best(Set<Node> tried) {
+        long forgotten = servedAt - AVOID_MS;
+        return all.stream().min(Comparator.<Node, Boolean>comparing(tried::contains)
+                .thenComparing(node -> Math.max(failedAt(node), forgotten))).orElseThrow();
+    }
+
+    void noteAnswer() {
+        servedAt = Clock.now();
     }
 
     void noteLeader(String url) {
@@ -85,6 +114,9 @@ final class Nodes {
 
     void noteFailure(Node node) {
         failedAt.put(node, Clock.now());
+        if (node.equals(own)) {
+            own = best(Set.of(node));
+        }
         resolve();
     }
 
@@ -116,7 +148,10 @@ final class Nodes {
         voters.stream().filter(url -> given.stream().noneMatch(node -> node.url().equalsIgnoreCase(url)))
                 .forEach(url -> nodes.add(new Node(url)));
         given.forEach(node -> nodes.addAll(resolved.getOrDefault(node, List.of())));
-        nodes.sort(Comparator.comparing(node -> !voters.contains(node.url().toLowerCase(Locale.ROOT))));
+        nodes.forEach(node -> ranks.putIfAbsent(node, ThreadLocalRandom.current().nextLong()));
+        ranks.keySet().retainAll(nodes);
+        nodes.sort(Comparator.<Node, Boolean>comparing(node -> !voters.contains(node.url().toLowerCase(Locale.ROOT)))
+                .thenComparing(node -> !given.contains(node)).thenComparing(ranks::get));
         all = List.copyOf(nodes);
         failedAt.keySet().retainAll(all);
     }

@@ -6,6 +6,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
 
 /** Learns of lost locks between two keepalives, from a stream. Without one, the next keepalive reports the loss. */
 final class Watcher {
@@ -39,8 +40,9 @@ final class Watcher {
         }
         long began = Clock.now();
         long generation = cluster.connections().generation();
-        try (Stream stream = cluster.transport().openStream(cluster.nodes().pick(Set.of()), this::lose)) {
-            watch(stream, generation);
+        Node node = cluster.nodes().own();
+        try (Stream stream = cluster.transport().openStream(node, this::lose)) {
+            watch(stream, () -> generation == cluster.connections().generation() && node.equals(cluster.nodes().own()));
         } catch (IOException | RuntimeException | InternalError e) {
             // No lease depends on the stream.
         }
@@ -49,9 +51,9 @@ final class Watcher {
     }
 
     /** The node watches the sessions that were kept alive over the stream. */
-    private void watch(Stream stream, long generation) throws InterruptedException {
+    private void watch(Stream stream, BooleanSupplier isCurrent) throws InterruptedException {
         Set<String> watched = Set.of();
-        while (!stream.isClosed() && !sessions.isEmpty() && generation == cluster.connections().generation()) {
+        while (!stream.isClosed() && !sessions.isEmpty() && isCurrent.getAsBoolean()) {
             Set<String> known = watched;
             watched = Set.copyOf(sessions.keySet());
             List<String> added = watched.stream().filter(id -> !known.contains(id)).toList();

@@ -1,0 +1,65 @@
+"""Chooses the node for the next attempt, by the rule in clients/DESIGN.md."""
+
+from __future__ import annotations
+
+import math
+from collections import defaultdict
+from random import SystemRandom
+
+from ._cluster import Cluster, now
+
+AVOID = 10.0  # how long a node that has failed is asked only after the others
+BUSY_REQUESTS = 32  # that many within BUSY_WINDOW make a client busy for BUSY_TIME
+BUSY_WINDOW = 4.0
+BUSY_TIME = 10.0
+
+
+class Choice:
+    """Each process has its own, so that the forked workers of a server spread over the nodes, too."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self._cluster = cluster
+        self._ranks: defaultdict[str, float] = defaultdict(SystemRandom().random)  # a program may seed `random`
+        self._failed_at: defaultdict[str, float] = defaultdict(lambda: -math.inf)
+        self._own = ""
+        self._requests = 0
+        self._counted_since = self._busy_until = -math.inf
+        self.served_at = -math.inf  # when any node last served
+        self.leader = ""
+
+    def own(self) -> str:
+        """Returns the node that the client uses until it fails."""
+        if self._own not in self._cluster.addresses:
+            self._own = min(self._cluster.addresses, key=self._place)
+        return self._own
+
+    def pick(self) -> str:
+        """Returns the leader while the client is busy. A learned one counts only after the given nodes have failed."""
+        own, cluster = self.own(), self._cluster
+        usable = cluster.given if own in cluster.given else cluster.addresses
+        return self.leader if self.leader in usable and self.is_busy() and not self.is_avoided(self.leader) else own
+
+    def _place(self, address: str) -> tuple[float, bool, bool, float]:
+        """Voters come first, because the other addresses may be those of machines that are gone."""
+        failed_at = max(self._failed_at[address], self.served_at - AVOID)  # older failures are forgotten
+        cluster = self._cluster
+        return failed_at, address.lower() not in cluster.voters, address not in cluster.given, self._ranks[address]
+
+    def note_request(self) -> None:
+        time = now()
+        if time - self._counted_since > BUSY_WINDOW:
+            self._counted_since, self._requests = time, 0
+        self._requests += 1
+        if self._requests >= BUSY_REQUESTS:
+            self._busy_until = time + BUSY_TIME
+
+    def is_busy(self) -> bool:
+        return now() < self._busy_until
+
+    def note_failure(self, address: str) -> None:
+        self._failed_at[address] = now()
+        if address == self._own:
+            self._own = ""
+
+    def is_avoided(self, address: str) -> bool:
+        return address not in self._cluster.addresses or now() - self._failed_at[address] < AVOID

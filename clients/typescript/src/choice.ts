@@ -1,0 +1,83 @@
+// Chooses the node for the next attempt, by the rule in clients/DESIGN.md.
+import { randomInt } from "node:crypto";
+import { monotonic } from "./timers.js";
+
+/** How long a node that has failed is asked only after the others. */
+const AVOID_MS = 10_000;
+/** That many requests within BUSY_WINDOW_MS make a client busy for BUSY_MS. */
+const BUSY_REQUESTS = 32;
+const BUSY_WINDOW_MS = 4000;
+const BUSY_MS = 10_000;
+
+interface Node {
+  url: string;
+  failedAt: number;
+  /** It is random, so that clients neither start at the same node nor move to the same one. */
+  rank: number;
+}
+
+export class Choice {
+  given: string[] = [];
+  /** In lower case. */
+  voters: string[] = [];
+  #nodes = new Map<string, Node>();
+  #own = "";
+  #servedAt = 0;
+  #recent = { since: -Infinity, requests: 0 };
+  #busyUntil = -Infinity;
+
+  /** The given nodes, the learned ones, and lanes. */
+  get all(): string[] {
+    return [...this.#nodes.keys()];
+  }
+
+  set all(urls: string[]) {
+    const find = (url: string): Node => this.#nodes.get(url) ?? { url, failedAt: -Infinity, rank: randomInt(2 ** 32) };
+    this.#nodes = new Map(urls.map((url) => [url, find(url)]));
+  }
+
+  /** The node that the client uses until it fails. */
+  get own(): string {
+    if (!this.#nodes.has(this.#own)) this.#own = this.#best(new Set());
+    return this.#own;
+  }
+
+  /** Returns leader while the client is busy, and otherwise its own node. It avoids the nodes in tried. */
+  pick(tried: Set<string>, leader: string): string {
+    const { own } = this;
+    // A learned leader counts only after the given nodes have failed.
+    const isUsable = this.given.includes(leader) || !this.given.includes(own);
+    const isWell = monotonic() - (this.#nodes.get(leader)?.failedAt ?? Infinity) >= AVOID_MS;
+    if (monotonic() < this.#busyUntil && isUsable && isWell && !tried.has(leader)) return leader;
+    return tried.has(own) ? this.#best(tried) : own;
+  }
+
+  /** Voters come first, because the other addresses may be those of machines that are gone. */
+  #best(tried: Set<string>): string {
+    const last = (has: (url: string) => boolean, a: Node, b: Node): number => Number(has(a.url)) - Number(has(b.url));
+    const failedAt = (node: Node): number => Math.max(node.failedAt, this.#servedAt - AVOID_MS); // forgets older ones
+    return [...this.#nodes.values()].sort((a, b) =>
+      last((url) => tried.has(url), a, b) ||
+      failedAt(a) - failedAt(b) ||
+      last((url) => !this.voters.includes(url.toLowerCase()), a, b) ||
+      last((url) => !this.given.includes(url), a, b) ||
+      a.rank - b.rank)[0].url;
+  }
+
+  noteRequest(): void {
+    const time = monotonic();
+    if (time - this.#recent.since > BUSY_WINDOW_MS) this.#recent = { since: time, requests: 0 };
+    this.#recent.requests++;
+    if (this.#recent.requests >= BUSY_REQUESTS) this.#busyUntil = time + BUSY_MS;
+  }
+
+  noteAnswer(): void {
+    this.#servedAt = monotonic();
+  }
+
+  noteFailure(url: string): void {
+    const node = this.#nodes.get(url);
+    if (node) node.failedAt = monotonic();
+    if (url === this.#own) this.#own = "";
+  }
+}

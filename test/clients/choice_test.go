@@ -1,0 +1,203 @@
+package clients
+
+import (
+	"fmt"
+	"net"
+	"regexp"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"lockd/api"
+	"lockd/client"
+	"lockd/test/real"
+)
+
+// requestsAt returns how many requests the node has served on the routes that end with suffix.
+func requestsAt(n *real.Node, suffix string) (sum int) {
+	_, metrics := n.Get("/metrics")
+	pattern := regexp.MustCompile(`lockd_http_requests_total{route="[^"]*` + suffix + `",status="20."} (\d+)`)
+	for _, m := range pattern.FindAllSubmatch(metrics, -1) {
+		count, _ := strconv.Atoi(string(m[1])) // they are digits
+		sum += count
+	}
+	return sum
+}
+
+// startAt gives the next drivers a link to each node. Only the link to first works, until the test calls open.
+func (x *trial) startAt(first *real.Node) (links map[*real.Node]*real.Proxy, open func()) {
+	links = make(map[*real.Node]*real.Proxy)
+	var urls []string
+	for _, n := range x.Nodes {
+		links[n] = real.StartProxy(x.T, hostOf(n))
+		links[n].Refuse(n != first)
+		urls = append(urls, "http://"+links[n].Addr())
+	}
+	x.env = append(x.env, "LOCKD_ADDR="+strings.Join(urls, ","))
+	return links, func() {
+		for _, link := range links {
+			link.Refuse(false)
+		}
+	}
+}
+
+// A lateListener closes its first connection.
+type lateListener struct {
+	net.Listener
+	hasRefused atomic.Bool
+}
+
+func (l *lateListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	if err == nil && !l.hasRefused.Swap(true) {
+		_ = conn.Close()
+		return l.Listener.Accept()
+	}
+	return conn, err
+}
+
+// lateLink returns a URL of n that fails once, so that a client also tries its other address.
+func (x *trial) lateLink(n *real.Node) string {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	x.must(err)
+	return "http://" + real.NewProxy(x.T, &lateListener{Listener: listener}, hostOf(n)).Addr()
+}
+
+func usesLeaderWhileBusy(x *trial) {
+	d := x.console()
+	cycle := func() {
+		d.do(step{Do: "lock"}).want("held .*")
+		d.do(step{Do: "release"}).want("released")
+	}
+	cycle()
+	own := x.Nodes[slices.IndexFunc(x.Nodes, func(n *real.Node) bool { return requestsAt(n, "/acquire") > 0 })]
+	if own == x.Leader() {
+		x.must(x.admin.LeaderTransfer(x.Context(), x.Followers()[0].Name))
+		x.AwaitReady(x.Nodes...)
+	}
+	leader := x.Leader()
+	for range 10 {
+		cycle()
+	}
+	if got := requestsAt(leader, "/acquire"); got > 0 {
+		x.Errorf("%d of a few locks went to the leader", got)
+	}
+	x.Await(patience, "the busy client uses the leader", func() bool {
+		cycle()
+		return requestsAt(leader, "/acquire") > 10
+	})
+}
+
+// inEachLanguageCalmly runs a long test on nodes that have not started yet.
+func inEachLanguageCalmly(t *testing.T, test func(*trial)) {
+	needDrivers(t)
+	if !real.Long() {
+		t.Skip("takes long: run 'make clients LENGTH=long'")
+	}
+	for _, language := range languages {
+		t.Run(language.name, func(t *testing.T) {
+			t.Parallel()
+			x := &trial{T: t, Cluster: real.New(t, binaries, 3), language: language.name, command: language.command}
+			x.connect(client.Config{})
+			test(x)
+		})
+	}
+}
+
+func TestACalmFleetSpreadsOverTheNodes(t *testing.T) {
+	const clients, ttl = 180, 12 // chance gives a node more than half in one run of 200 000
+	inEachLanguageCalmly(t, func(x *trial) {
+		x.StartAll()
+		defer runtime.KeepAlive(x.occupy(name))
+		d, closedPort := x.console(), real.Ports(x.T, 1)
+		for i := range clients {
+			// The clients of a process share their connections, unless their addresses differ.
+			addresses := append(client.SplitAddrs(x.URLs()), fmt.Sprintf("http://127.0.1.%d:%d", i+1, closedPort))
+			s := step{Client: fmt.Sprint(i), Lock: fmt.Sprint(i), Config: options{"ttl": ttl, "addresses": addresses}}
+			if i%2 == 0 {
+				s.Do, s.Names = "lock", []any{fmt.Sprint("held/", i)}
+				d.do(s).want("held .*")
+			} else {
+				s.Do, s.Count = "start", 1
+				d.do(s).want("started")
+			}
+		}
+		x.await(1, clients/2)
+		x.idle(3 * ttl * time.Second) // ten responses for each client
+		counts, sum := make([]int, len(x.Nodes)), 0
+		for i, n := range x.Nodes {
+			counts[i] = -requestsAt(n, "/keepalive")
+		}
+		x.idle(ttl * time.Second)
+		for i, n := range x.Nodes {
+			counts[i] += requestsAt(n, "/keepalive")
+			sum += counts[i]
+		}
+		if sum < 2*clients || 2*slices.Max(counts) > sum {
+			x.Errorf("the nodes get %v keepalives", counts)
+		}
+	})
+}
+
+// atFollower is a holder and a waiter that use a follower, and could use the other nodes.
+type atFollower struct {
+	*trial
+	follower       *real.Node
+	links          map[*real.Node]*real.Proxy
+	blocker        *client.Guard
+	holder, waiter *driver
+	place          api.Wait
+}
+
+func (x *trial) settleAtFollower() *atFollower {
+	f := &atFollower{trial: x, follower: x.Followers()[0], blocker: x.occupy(name)}
+	links, open := x.startAt(f.follower)
+	f.links, f.holder, f.waiter = links, x.startHolders(1)[0], x.startClient(name, nil)
+	f.place = x.await(1, 1).Waiters[0]
+	x.idle(client.DefaultTTL) // they open their connections, and forget that the other nodes have failed
+	open()
+	return f
+}
+
+func (f *atFollower) wantLockAndPlace() {
+	wantValid([]*driver{f.holder})
+	if now := f.await(1, 1).Waiters[0]; now.Request != f.place.Request {
+		f.Errorf("the waiter was %+v, and is %+v", f.place, now)
+	}
+	f.must(f.blocker.Release(f.Context()))
+	f.waiter.want("held .*")
+}
+
+func TestClientsOfAFollowerMakeNoConnectionWhenTheLeaderDies(t *testing.T) {
+	inEachLanguageCalmly(t, func(x *trial) {
+		x.StartAll()
+		f := x.settleAtFollower()
+		for _, link := range f.links {
+			link.NewConnections()
+		}
+		x.Leader().Kill()
+		x.idle(client.DefaultTTL)
+		for n, link := range f.links {
+			if count := link.NewConnections(); count > 0 {
+				x.Errorf("%d new connections to %s; the clients were at %s", count, n.Name, f.follower.Name)
+			}
+		}
+		f.wantLockAndPlace()
+	})
+}
+
+func TestClientsOfACutOffFollowerKeepLockAndPlace(t *testing.T) {
+	inEachLanguageCalmly(t, func(x *trial) {
+		p := newPartition(x)
+		x.StartAll()
+		f := x.settleAtFollower()
+		p.cut(f.follower)
+		x.Await(patience, "the follower is cut off", func() bool { return !f.follower.Ready() })
+		x.idle(2 * client.DefaultTTL)
+		f.wantLockAndPlace()
+	})
+}
