@@ -462,7 +462,8 @@ func (s *stream) heartbeatLoop() {
 	for tick := time.Tick(heartbeatTick); chans.Await(s.ctx, tick); {
 		s.mu.Lock()
 		idle := len(s.pending) == 0 && time.Since(s.lastUsed) > idleTimeout
-		silent := time.Since(s.lastHeard) > silenceTimeout
+		quiet := time.Since(s.lastHeard)
+		silent := quiet > restTimeout || quiet > silenceTimeout && len(s.pending) > 0
 		s.mu.Unlock()
 		if idle {
 			s.fail(errIdle)

@@ -280,3 +280,32 @@ func TestTheEndOfAPollDoesNotNameTheLeaderOfItsBeginning(t *testing.T) {
 		t.Errorf("%+v, %v", response, err)
 	}
 }
+
+func TestAStreamIsPingedEachSecondOnlyWhileARequestIsPending(t *testing.T) {
+	t.Parallel()
+	posts := make(chan string, 1)
+	transport, node := stalledNode(t, posts)
+	s := transport.stream(t.Context(), node, 0)
+	isPingedAfter := func(silence time.Duration) bool {
+		heard := time.Now().Add(-silence)
+		s.mu.Lock()
+		s.lastHeard = heard
+		s.mu.Unlock()
+		time.Sleep(3 * heartbeatTick)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		return s.lastHeard != heard
+	}
+	if isPingedAfter(silenceTimeout) {
+		t.Error("a stream at rest was pinged early")
+	}
+	if !isPingedAfter(restTimeout) {
+		t.Error("a stream at rest was never pinged")
+	}
+	if _, _, err := s.enqueue(&Request{Method: http.MethodPost, Path: "/v1/keys/acquire"}); err != nil {
+		t.Fatal(err)
+	}
+	if !isPingedAfter(silenceTimeout) {
+		t.Error("a stream with a pending request was not pinged")
+	}
+}

@@ -62,6 +62,9 @@ const (
 	heartbeatTick  = 500 * time.Millisecond
 	silenceTimeout = time.Second
 	pongTimeout    = 2 * time.Second
+	// restTimeout replaces silenceTimeout while no request is pending, because a ping costs the node nearly as much
+	// as a keepalive.
+	restTimeout = 10 * time.Second
 	// streamPatience is how long requests wait for a stream that is being opened. Then
 	// they go by HTTP. streamOpenTimeout bounds the opening itself.
 	streamPatience    = 250 * time.Millisecond
