@@ -513,3 +513,35 @@ func TestTheReasonOfAnEndIsUTF8(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyTheKeepalivesOfCalmStreamsWaitForEachOther(t *testing.T) {
+	withStream(t, func(t *testing.T, h *harness, k *streamClient) {
+		var session api.SessionOpened
+		k.send(`[{"id":1,"path":"/v1/sessions","body":{"ttl":"1m"}}]`)
+		if err := json.Unmarshal(k.is(1, 201).Body, &session); err != nil {
+			t.Fatal(err)
+		}
+		keepalive := fmt.Sprintf(`[{"id":2,"path":"/v1/sessions/%s/keepalive"}]`, session.ID)
+		renew := func() (took time.Duration, at time.Time) {
+			began := time.Now()
+			k.send(keepalive)
+			k.is(2, 200)
+			return time.Since(began), time.Now()
+		}
+		for range 3 {
+			if took, _ := renew(); took > 0 {
+				t.Errorf("a keepalive of a series took %v", took)
+			}
+		}
+		const tick = 50 * time.Millisecond
+		_, former := renew()
+		for i := range 5 {
+			time.Sleep(time.Second + 7*time.Millisecond)
+			took, at := renew()
+			if took > tick || i > 0 && at.Sub(former)%tick != 0 {
+				t.Errorf("a calm keepalive took %v, and ended %v after the one before", took, at.Sub(former))
+			}
+			former = at
+		}
+	})
+}

@@ -27,6 +27,9 @@ const (
 	maxUnsent = 2 * api.MaxStreamInFlight
 	// maxCloseReasonBytes limits the reason in a close frame (RFC 6455, section 5.5).
 	maxCloseReasonBytes = 123
+	// A keepalive waits for the next keepaliveTick if its stream has sent none for calmTime.
+	keepaliveTick = 50 * time.Millisecond
+	calmTime      = 750 * time.Millisecond
 	// maxWatched limits the sessions whose losses one stream reports.
 	maxWatched = 4096
 )

@@ -57,6 +57,7 @@ type Server struct {
 	open    waitgroup.Group
 	buffers bufferPool
 	watcher sessionWatcher
+	started time.Time
 	// cutOff is done when Close is called.
 	cutOff context.Context
 	cancel context.CancelFunc
@@ -64,7 +65,7 @@ type Server struct {
 
 // NewServer returns a Server, which the caller must close.
 func NewServer(config Config) *Server {
-	s := &Server{config: config}
+	s := &Server{config: config, started: time.Now()}
 	s.watcher.node, s.watcher.sessions = config.Node, make(map[gate.SessionID]*watchedSession)
 	s.cutOff, s.cancel = context.WithCancel(context.Background())
 	return s

@@ -45,6 +45,8 @@ type stream struct {
 	watched map[gate.SessionID]bool
 	// backlog counts the requests in the state running.
 	backlog *admission.Backlog
+	// lastKeepalive is when the latest keepalive arrived. Only the reader uses it.
+	lastKeepalive time.Time
 
 	mu sync.Mutex
 	// inFlight counts the requests in the state running.
@@ -249,8 +251,12 @@ func (s *stream) handleMessage(message []byte) error {
 		case s.config.Executor.TryAdd(&batch, &q.op):
 			askers = append(askers, q)
 		default:
+			pause := s.pauseBefore(q)
 			s.tasks.Go(func() {
 				defer s.recover()
+				if pause > 0 {
+					chans.Sleep(s.ctx, pause)
+				}
 				s.query(q)
 			})
 			if queries++; queries%startBatch == 0 {
@@ -302,6 +308,19 @@ func (s *stream) admit(q *request, r *api.StreamRequest) *api.Problem {
 		s.waiting[q.id] = waiter{q, renewals}
 	}
 	return p
+}
+
+// pauseBefore makes the keepalives of calm streams wait for the same tick, so that they share one confirmation of
+// the leader. It delays neither a client that has just reconnected, nor one that renews sessions one after the other.
+func (s *stream) pauseBefore(q *request) time.Duration {
+	if q.op.Keepalive == nil {
+		return 0
+	}
+	former := s.lastKeepalive
+	if s.lastKeepalive = q.begun; former.IsZero() || q.begun.Sub(former) < calmTime {
+		return 0
+	}
+	return keepaliveTick - q.begun.Sub(s.started)%keepaliveTick
 }
 
 // query answers a query or a keepalive.
