@@ -28,7 +28,8 @@ type Config struct {
 	Credentials string
 	// Addrs are the client URLs of all nodes. On the machine of a node,
 	// unix:/run/lockd/lockd.sock is its Unix socket. The default is the local cluster: ports
-	// 7410, 7420 and 7430 of 127.0.0.1.
+	// 7410, 7420 and 7430 of 127.0.0.1. Their order does not matter: the client starts at a
+	// Unix socket, or else at a random node.
 	//
 	// The client also learns the present voters, and turns to them when these nodes fail. It does so
 	// only if it trusts no other CA than the cluster's own, and all addresses use HTTPS and lead to no

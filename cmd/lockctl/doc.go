@@ -8,7 +8,7 @@
 // This package defines the commands and their flags. Start reading at main.go; help.go lists the
 // commands. Each noun of the command line has a file of its own: key.go, lock.go, session.go and so
 // on. acquire.go has the flags of all commands that acquire, and tables.go the tables of the answers.
-// Package client finds the leader, repeats requests and keeps leases alive. The packages below
+// Package client chooses a node, repeats requests and keeps leases alive. The packages below
 // internal do the rest, and get values in place of flags:
 //
 //	cmdline    reads the command line and notices likely mistakes

@@ -137,8 +137,7 @@ func testFleet(t *testing.T, fail func(*real.Node)) {
 	}
 	real.Await(t, patience, "all wait", func() bool { return len(f.queue()) == len(waiters) })
 	before := f.queue()
-	if real.Long() { // as after some minutes, all clients are at the leader and have no other connection
-		real.Pause(t.Context(), 40*time.Second)
+	if real.Long() { // this leaves about half of the clients at the leader
 		for _, n := range f.cluster.Followers() {
 			f.restart(n)
 		}

@@ -21,7 +21,7 @@ const (
 
 // moveFleet hands leadership over early if the leader has a fleet of clients, and serves them until they have
 // followed. Otherwise they would all need new connections at once, with none to fall back on while the other nodes
-// are busy with their handshakes.
+// are busy with their handshakes. Clients of 0.7.0 and earlier all gather at the leader; later ones do not.
 //
 // It returns the timeout for the rest of the stop. Both together stay within the 20 s of the systemd unit.
 func (d *daemon) moveFleet() time.Duration {
