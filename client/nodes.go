@@ -288,6 +288,15 @@ func (n *nodes) failed(at *node, retryAfter time.Duration) {
 	}
 }
 
+// leave gives the client another own node if the one with that route is shutting down, although it may still serve.
+func (n *nodes) leave(route string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if next, _ := n.best(n.own, []*node{n.own}); next != nil && n.own.route == route {
+		n.own = next
+	}
+}
+
 // backoff returns how long to wait after that many failures in a row.
 func backoff(failures int) time.Duration {
 	return jitter(min(minBackoff<<min(failures-1, 16), maxBackoff))

@@ -138,3 +138,17 @@ func TestAUnixSocketComesFirst(t *testing.T) {
 		}
 	}
 }
+
+func TestAClientLeavesOnlyItsOwnNodeAfterAGoodbye(t *testing.T) {
+	n, alone := newNodes([]string{nodeURL(0), nodeURL(1), nodeURL(2)}), newNodes([]string{nodeURL(0)})
+	for _, step := range []struct{ leaves, want *node }{{n.all[2], n.all[0]}, {n.all[0], n.all[1]}} {
+		n.leave(step.leaves.route)
+		if at, pause := n.pick(nil); at != step.want || pause > 0 {
+			t.Errorf("picked %s after %v, want %s", at.url, pause, step.want.url)
+		}
+	}
+	alone.leave(nodeURL(0))
+	if at, pause := alone.pick(nil); at == nil || pause > 0 {
+		t.Errorf("a client of one node picked %v after %v", at, pause)
+	}
+}

@@ -218,14 +218,7 @@ func TestALeaderThatWaitsForItsFleetDoesNotLookHealthy(t *testing.T) {
 	f := newFleet(t, "true")
 	f.hold(100, 0)
 	leader, followers := f.cluster.Leader(), f.cluster.Followers()
-	for range 520 {
-		conn, err := net.Dial("tcp", strings.TrimPrefix(leader.URL, "https://"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = conn.Close() })
-	}
-	real.Await(t, patience, "all are connected", func() bool { return sum(t, "lockd_http_connections", leader) >= 520 })
+	f.crowd(leader)
 	leader.Signal(syscall.SIGTERM)
 	real.Await(t, patience, "it has handed over", func() bool { return !leader.Answers("/leader") })
 	out, err := exec.Command(binaries.Lockctl(), "check", "--addr", followers[0].URL,
@@ -254,4 +247,36 @@ func TestALeaderThatWaitsForItsFleetDoesNotLookHealthy(t *testing.T) {
 	if real.Poll(time.Second, hasTried) {
 		t.Error("'lockd restart' of 0.7.0 would not wait")
 	}
+}
+
+func TestTheClientsOfAStoppingFollowerMoveWhileItStillServes(t *testing.T) {
+	if !real.Long() {
+		t.Skip("takes long: run 'make jobs'")
+	}
+	f := newFleet(t, "true")
+	guards, follower := f.hold(150, 0), f.cluster.Followers()[0]
+	f.crowd(follower)
+	others := slices.DeleteFunc(slices.Clone(f.cluster.Nodes), func(n *real.Node) bool { return n == follower })
+	streams := func() float64 { return sum(t, "lockd_http_streams", others...) }
+	before, stays := streams(), sum(t, "lockd_http_streams", follower)
+	follower.Signal(syscall.SIGTERM)
+	real.Await(t, patience, "a fifth have moved", func() bool { return streams() >= before+stays/5 })
+	if !follower.Answers("/livez") || streams() >= before+stays {
+		t.Error("the clients have not moved one by one")
+	}
+	real.Await(t, patience, "all have moved", func() bool { return streams() >= before+stays })
+	f.wantNoLoss(guards, nil)
+}
+
+// crowd opens so many connections to n that it takes its clients for a fleet.
+func (f *fleet) crowd(n *real.Node) {
+	const count = 520
+	for range count {
+		conn, err := net.Dial("tcp", strings.TrimPrefix(n.URL, "https://"))
+		if err != nil {
+			f.t.Fatal(err)
+		}
+		f.t.Cleanup(func() { _ = conn.Close() })
+	}
+	real.Await(f.t, patience, "all are connected", func() bool { return sum(f.t, "lockd_http_connections", n) >= count })
 }

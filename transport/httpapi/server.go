@@ -129,6 +129,10 @@ func (s *Server) ConnectionsErr() error { return s.limits.ConnectionsErr() }
 // ConnectionMemory estimates how many bytes of the heap the connections of clients occupy. It does not block.
 func (s *Server) ConnectionMemory() uint64 { return s.limits.ConnectionMemory() }
 
+// SendAway closes the open streams one by one within the given time, and returns at once. The server still accepts new
+// ones. Call it at most once, before Drain.
+func (s *Server) SendAway(within time.Duration) { s.streams.SendAway(within) }
+
 // ServeHTTP answers one request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	x := &exchange{w: w, r: r, begun: time.Now(), metrics: s.metrics, denials: s.denials, index: &s.index}

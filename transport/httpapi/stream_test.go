@@ -377,6 +377,34 @@ func TestADrainingNodeSaysGoodbyeAndLeavesRequestsQueued(t *testing.T) {
 	})
 }
 
+func TestSendAwayClosesTheOpenStreamsOneByOne(t *testing.T) {
+	withStream(t, func(t *testing.T, h *harness, first *streamClient) {
+		const count, within = 100, 10 * time.Second
+		served, streams := h.serve(), []*streamClient{first}
+		for len(streams) < count {
+			streams = append(streams, served.openStream())
+		}
+		h.server.SendAway(within)
+		late := served.openStream()
+		var closed atomic.Int32
+		for _, k := range streams {
+			go func() {
+				k.ends(websocket.StatusGoingAway, "shutting down")
+				closed.Add(1)
+			}()
+		}
+		time.Sleep(within / 2)
+		half := closed.Load()
+		time.Sleep(within / 2)
+		if synctest.Wait(); half < count/5 || half > count*4/5 || closed.Load() != count {
+			t.Errorf("%d streams were closed after half of the time, and %d at its end", half, closed.Load())
+		}
+		late.send(`[{"id":1,"method":"GET","path":"/v1/keys/k"}]`)
+		late.is(1, 200)
+		late.conn.CloseNow()
+	})
+}
+
 // stuckNode never answers commands.
 type stuckNode struct{ *cluster.Node }
 

@@ -149,7 +149,12 @@ func (t *Transport) openStream(ctx context.Context, node string) (*stream, error
 	conn.SetReadLimit(maxResponseBytes)
 	s := newStream(t.ctx, conn, readHeader(response.StatusCode, response.Header), t.config.OnLoss)
 	s.token = token
-	t.background.Go(s.readLoop)
+	t.background.Go(func() {
+		s.readLoop()
+		if websocket.CloseStatus(context.Cause(s.ctx)) == websocket.StatusGoingAway && t.config.OnGoodbye != nil {
+			t.config.OnGoodbye(node)
+		}
+	})
 	t.background.Go(s.writeLoop)
 	t.background.Go(s.heartbeatLoop)
 	// Any answer will do. Nodes refuse this path on a stream at once.

@@ -110,6 +110,8 @@ type Config struct {
 	// OnLoss is called when a node reports that a session has lost a hold or has
 	// ended. It must not block. Only streams report losses.
 	OnLoss func(*api.StreamLoss)
+	// OnGoodbye is called when a node closes a stream because it is shutting down. It must not block.
+	OnGoodbye func(node string)
 	// OnLanes is called when a host turns out to have several nodes: see Lane. It must not block.
 	OnLanes func(host string, lanes int)
 }

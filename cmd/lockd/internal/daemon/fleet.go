@@ -14,28 +14,29 @@ const (
 	// A fleet has at least fleetSessions, and fleetMemory, which is that of about 500 connections.
 	fleetSessions = 100
 	fleetMemory   = 8 << 20
-	// moveFleetTime covers two keepalives at the default TTL. The response to the first names the new leader.
+	// moveFleetTime covers two keepalives at the default TTL. The response to the first names a new leader.
 	moveFleetTime = 12 * time.Second
 	moveFleetPoll = 100 * time.Millisecond
 )
 
-// moveFleet hands leadership over early if the leader has a fleet of clients, and serves them until they have
-// followed. Otherwise they would all need new connections at once, with none to fall back on while the other nodes
-// are busy with their handshakes. Clients of 0.7.0 and earlier all gather at the leader; later ones do not.
+// moveFleet lets a fleet of clients leave gradually, because thousands of handshakes at once would keep the other
+// nodes from answering keepalives. A leader first hands over: Go clients of 0.7.0 and earlier all gather there, and
+// follow it while their old connections still work.
 //
 // It returns the timeout for the rest of the stop. Both together stay within the 20 s of the systemd unit.
 func (d *daemon) moveFleet() time.Duration {
-	if !d.node.IsLeader() || d.api.ConnectionMemory() < fleetMemory || d.tableSize().Sessions < fleetSessions {
+	if d.api.ConnectionMemory() < fleetMemory || d.tableSize().Sessions < fleetSessions {
 		return shutdownTimeout
 	}
 	d.isMovingFleet.Store(true)
 	ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout/2)
 	defer cancel()
 	until := time.Now().Add(moveFleetTime)
-	if d.node.TransferLeadership(ctx, "") != nil { // Shutdown tries again
+	if d.node.IsLeader() && d.node.TransferLeadership(ctx, "") != nil { // Shutdown tries again
 		return shutdownTimeout
 	}
-	d.logger.Info("waiting for clients to move to the new leader", "for", moveFleetTime)
+	d.logger.Info("waiting for clients to move to other nodes", "for", moveFleetTime)
+	d.api.SendAway(moveFleetTime)
 	for time.Now().Before(until) && slices.ContainsFunc(d.member.Others(), d.peers.IsConnected) {
 		time.Sleep(moveFleetPoll)
 	}

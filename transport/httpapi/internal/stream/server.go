@@ -61,6 +61,10 @@ type Server struct {
 	// cutOff is done when Close is called.
 	cutOff context.Context
 	cancel context.CancelFunc
+	// leaving is done when SendAway has set leaveTime.
+	leaving   context.Context
+	leave     context.CancelFunc
+	leaveTime time.Duration
 }
 
 // NewServer returns a Server, which the caller must close.
@@ -68,7 +72,14 @@ func NewServer(config Config) *Server {
 	s := &Server{config: config, started: time.Now()}
 	s.watcher.node, s.watcher.sessions = config.Node, make(map[gate.SessionID]*watchedSession)
 	s.cutOff, s.cancel = context.WithCancel(context.Background())
+	s.leaving, s.leave = context.WithCancel(context.Background())
 	return s
+}
+
+// SendAway closes each open stream at a random moment within the given time. Call it at most once.
+func (s *Server) SendAway(within time.Duration) {
+	s.leaveTime = within
+	s.leave()
 }
 
 // Close cuts all streams and waits for their goroutines. It may be called more than once.

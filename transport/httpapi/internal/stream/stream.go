@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"maps"
+	"math/rand/v2"
 	"runtime"
 	"runtime/debug"
 	"slices"
@@ -112,9 +113,13 @@ func (s *stream) run() {
 	defer s.conn.CloseNow()
 	defer s.backlog.Close()
 	defer context.AfterFunc(s.cutOff, func() { s.conn.CloseNow() })()
-	defer context.AfterFunc(s.config.Draining, func() {
+	goodbye := func() {
 		s.close(websocket.StatusGoingAway, "the node is shutting down; continue on another node with the same seqs")
-	})()
+	}
+	defer context.AfterFunc(s.config.Draining, goodbye)()
+	if s.leaving.Err() == nil { // a client that has come back has no other node
+		defer context.AfterFunc(s.leaving, func() { time.AfterFunc(rand.N(s.leaveTime), goodbye) })()
+	}
 	defer s.config.WatchCaller(s.client, func() {
 		s.close(websocket.StatusPolicyViolation,
 			"the stream's token is no longer valid; open another with a new token")
