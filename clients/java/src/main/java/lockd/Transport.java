@@ -26,8 +26,6 @@ final class Transport {
      */
     private static final int FEW_CONNECTIONS = 4;
     private static final int FEW_PROCESSORS = 2;
-    /** How long a request beyond those few waits for a stream to open, after the warm-up. */
-    private static final long STREAM_PATIENCE_MS = 1000;
     /** So many requests without a pause open a stream, even if they come from one caller. */
     private static final int LONG_SERIES = 32;
     private static final long HTTP_PAUSE_MS = 500;
@@ -80,12 +78,7 @@ final class Transport {
             return sendAlone(node, call, pollMs, isCounted ? 1 : 0);
         }
         var answer = new CompletableFuture<Json>();
-        CompletableFuture<Stream> opening = sharedStream(node);
-        if (!opening.isDone() && connectionLimit.get() < MAX_CONNECTIONS) {
-            opening = opening.copy();
-            giveUpIfLate(opening, answer);
-        }
-        opening.whenComplete((stream, error) -> {
+        sharedStream(node).whenComplete((stream, error) -> {
             if (stream != null) {
                 stream.send(call, pollMs == null ? 0 : pollMs, answer);
             } else if (!answer.isDone()) {
@@ -93,16 +86,6 @@ final class Transport {
             }
         });
         return answer;
-    }
-
-    private void giveUpIfLate(CompletableFuture<Stream> opening, CompletableFuture<Json> answer) {
-        ticker.after(STREAM_PATIENCE_MS, () -> {
-            if (warmUp.isOver()) {
-                opening.complete(null);
-            } else if (!opening.isDone() && !answer.isDone()) {
-                giveUpIfLate(opening, answer);
-            }
-        });
     }
 
     /** An open stream costs far less than HTTP. An occasional request stays with HTTP, which names the leader. */
