@@ -424,9 +424,10 @@ func unfinishedHeaders(a *attacker) string {
 // inheritedHeaders makes each connection take the buffer that a long header has left in the pool of net/http.
 func inheritedHeaders(a *attacker) string {
 	const begun = "GET /livez HTTP/1.1\r\nHost: localhost\r\n"
+	folded := "Cookie: " + strings.Repeat("c", 120_000) + "\r\n c\r\n\r\n" // a single line may bypass the buffer
 	for range 1500 {
 		if long := a.dialAddr(a.clientAddr(0)); long != nil {
-			_, _ = io.WriteString(long, begun+"Cookie: "+strings.Repeat("c", 120_000)+"\r\n\r\n") // it may be closed
+			_, _ = io.WriteString(long, begun+folded) // it may be closed
 			_, _ = long.Read(make([]byte, 1))
 			_ = long.Close()
 		}
