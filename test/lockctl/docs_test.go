@@ -156,18 +156,28 @@ func TestTheReadmeShowsRealOutput(t *testing.T) {
 	if len(steps) == 0 {
 		t.Fatal("the README shows no command")
 	}
-	runSteps(t, real.Start(t, binaries, 1), steps)
+	tasks := readmeTasks(t)
+	freeze := shellCheck(tasks[len(tasks)-1]+" >/dev/null 2>&1 && echo frozen", "frozen")
+	runSteps(t, real.Start(t, binaries, 1), slices.Concat(steps[:1], freeze, steps[1:]))
 }
 
-func TestTheReadmesEverydayTasksWork(t *testing.T) {
+// readmeTasks returns the command lines in the README's table.
+func readmeTasks(t *testing.T) (lines []string) {
 	text, err := os.ReadFile(filepath.Join(real.Root(), "README.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
+	for _, row := range regexp.MustCompile("(?m)\\| `(lockctl .*)` \\|$").FindAllStringSubmatch(string(text), -1) {
+		lines = append(lines, row[1])
+	}
+	return lines
+}
+
+func TestTheReadmesEverydayTasksWork(t *testing.T) {
 	script := `printf '#!/bin/sh\necho $LOCKD_REF\n' | tee dump >deploy.sh
 		chmod +x dump deploy.sh; PATH=$PWD:$PATH`
-	for _, row := range regexp.MustCompile("(?m)\\| `(lockctl .*)` \\|$").FindAllStringSubmatch(string(text), -1) {
-		line := strings.Replace(row[1], "web1 ./", "web1 $web1/", 1) // sshd starts in the account's real home
+	for _, task := range readmeTasks(t) {
+		line := strings.Replace(task, "web1 ./", "web1 $web1/", 1) // sshd starts in the account's real home
 		script += "\nfor twice in 1 2; do " + line + " || echo failed; done >>out 2>>log"
 	}
 	script += "\ngrep -e / -e failed out; cat db.sql; grep -c FREEZE out; wc -l <$web1/version"
