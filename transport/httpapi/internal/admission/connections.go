@@ -184,7 +184,7 @@ type clientConn struct {
 	// account is the address under which the connection is counted; see proxies.network.
 	account string
 	isLocal bool
-	opened  int64 // in Unix nanoseconds, as idleSince
+	opened  int64 // from connections.now, as is idleSince
 	// idleSince is 0 while the server answers a request.
 	idleSince atomic.Int64
 	reading   atomic.Bool
