@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"lockd/api"
 	"lockd/client"
 	"lockd/client/clienttest"
 	"lockd/test/real"
@@ -39,6 +40,28 @@ func TestAGoProgramCanBeTested(t *testing.T) {
 	}
 }
 
+func TestAGoProgramCanTestALoss(t *testing.T) {
+	needDrivers(t)
+	t.Setenv("PATH", string(binaries))
+	node := clienttest.Start(t)
+	holder := node.Client()
+	guard, err := holder.Lock(t.Context(), name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	request := api.LockBreak{Ref: name, Token: guard.Token(), Reason: "test"}
+	if _, err := node.Client().LockBreak(t.Context(), request); err != nil {
+		t.Fatal(err)
+	}
+	<-guard.Context().Done()
+	if err := guard.Err(); !errors.Is(err, client.ErrLost) {
+		t.Errorf("after a break, the guard reports %v", err)
+	}
+	if _, err := holder.TryLock(t.Context(), name); err != nil {
+		t.Errorf("after a break, the client gets %v", err)
+	}
+}
+
 func TestAPythonProgramCanBeTested(t *testing.T) {
 	const pytest = `timeout 120 "$1" -B -m pytest -p no:cacheprovider test_program.py`
 	if out := userOfHelpers(t).shell("testdata/python", pytest, python); !strings.Contains(out, " 5 passed in ") {
@@ -54,6 +77,24 @@ func TestANodeProgramCanBeTested(t *testing.T) {
 				t.Error(out)
 			}
 		})
+	}
+}
+
+func TestANodeProgramCanTestALoss(t *testing.T) {
+	out := userOfHelpers(t).shell(filepath.Join(drivers, nodeProject), `timeout 60 node --input-type=module -e '
+		import { once } from "node:events";
+		import { Client, LockLost, startTestNode } from "lockd";
+		const node = await startTestNode();
+		const client = new Client();
+		const lock = await client.lock("prod/db");
+		const body = JSON.stringify({ ref: "prod/db", token: lock.token, reason: "test" });
+		await fetch(node.url + "/v1/locks/break", { method: "POST", headers: { "Content-Type": "application/json" }, body });
+		if (!lock.signal.aborted) await once(lock.signal, "abort");
+		console.log(lock.signal.reason instanceof LockLost, (await client.lock("prod/db")).token);
+		await client.close();
+		await node.stop();'`)
+	if out != "true 2\n" {
+		t.Error(out)
 	}
 }
 

@@ -3,6 +3,7 @@
 import asyncio
 import json
 import os
+from urllib.request import Request, urlopen
 
 import lockd
 import lockd.testing
@@ -31,6 +32,14 @@ async def backup_async(url: str) -> None:
 def test_clients_use_the_fixture(lockd_node: str) -> None:
     backup(lockd_node)
     asyncio.run(backup_async(lockd_node))
+
+
+def test_a_client_stays_usable_after_a_loss(lockd_node: str) -> None:
+    with pytest.raises(lockd.LockLost), client.lock("prod/db") as lock:
+        body = json.dumps({"ref": "prod/db", "token": lock.token, "reason": "test"}).encode()
+        urlopen(Request(lockd_node + "/v1/locks/break", body, {"Content-Type": "application/json"}))
+        lock.sleep(60)
+    backup(lockd_node)
 
 
 def test_a_client_in_use_moves_to_the_node_and_back() -> None:
