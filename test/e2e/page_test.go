@@ -219,6 +219,20 @@ func loseAnswers(t *testing.T, n *real.Node) string {
 	return server.URL
 }
 
+var (
+	pageSessionID = regexp.MustCompile(`s\d+-[0-9a-f]+`)
+	pageVarying   = regexp.MustCompile(pageSessionID.String() + `|[\d.]+m?s\)|[\d.]+|\s`)
+)
+
+// isShown reports whether the page shows response, apart from sessions, numbers and spaces.
+func isShown(response []byte, shown real.Block) bool {
+	return pageVarying.ReplaceAllString(string(response), "") == pageVarying.ReplaceAllString(shown.Text, "")
+}
+
+func usesCredentials(example real.Block) bool {
+	return strings.Contains(example.Text, "LOCKD_CREDENTIALS")
+}
+
 func TestThePagesResponsesAreReal(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("curl"); err != nil {
@@ -229,17 +243,62 @@ func TestThePagesResponsesAreReal(t *testing.T) {
 		t.Fatalf("the page has %d blocks of requests and responses, want pairs", len(examples))
 	}
 	node := real.Start(t, binaries, 1).Leader()
-	sessionID := regexp.MustCompile(`s\d+-[0-9a-f]+`)
-	varying := regexp.MustCompile(sessionID.String() + `|[\d.]+m?s\)|[\d.]+|\s`)
 	session := ""
 	for pair := range slices.Chunk(examples, 2) {
+		if usesCredentials(pair[0]) {
+			continue // TestThePageWorksWithTLSAndCredentials runs it
+		}
 		command := strings.ReplaceAll(pair[0].Text, "http://127.0.0.1:7420", node.URL)
-		got, err := exec.Command("sh", "-c", sessionID.ReplaceAllString(command, session)).Output()
-		if err != nil || varying.ReplaceAllString(string(got), "") != varying.ReplaceAllString(pair[1].Text, "") {
+		got, err := exec.Command("sh", "-c", pageSessionID.ReplaceAllString(command, session)).Output()
+		if err != nil || !isShown(got, pair[1]) {
 			t.Fatalf("line %d prints (error: %v)\n%s\nand the page shows\n%s", pair[0].Line, err, got, pair[1].Text)
 		}
 		if session == "" {
-			session = string(sessionID.Find(got))
+			session = string(pageSessionID.Find(got))
+		}
+	}
+}
+
+func TestThePageWorksWithTLSAndCredentials(t *testing.T) {
+	t.Parallel()
+	real.NeedTools(t, "e2e", "curl", "jq")
+	examples, _ := pageBlocks(t)
+	i := slices.IndexFunc(examples, usesCredentials)
+	if i < 0 {
+		t.Fatal("no example uses credentials")
+	}
+	c := real.NewClosed(t, binaries, 1)
+	c.ServeTLS()
+	c.StartAll()
+	credentials := c.AddUser("ci", "lock prod")
+	shell := func(script string, args ...string) *exec.Cmd {
+		cmd := exec.Command("sh", append([]string{"-c", script, "sh"}, args...)...)
+		cmd.Dir, cmd.Env = t.TempDir(), append(os.Environ(), "LOCKD_CREDENTIALS="+credentials, "LOCK_WAIT=5")
+		return cmd
+	}
+	if got, err := shell(examples[i].Text).Output(); err != nil || !isShown(got, examples[i+1]) {
+		t.Fatalf("line %d prints (error: %v)\n%s\nand the page shows\n%s", examples[i].Line, err, got, examples[i+1].Text)
+	}
+	for _, p := range pagePrograms(t) {
+		script := "{\n" + examples[i].Text + `} >/dev/null
+			CURL_CA_BUNDLE=lockd-ca.pem SSL_CERT_FILE=lockd-ca.pem exec "$@"`
+		h := start(t, shell(script, append([]string{p.tools[0], p.file, "prod/" + p.name}, p.work...)...))
+		h.awaitLine(t)
+		h.finish(t)
+	}
+}
+
+func TestThePagesProgramsReleaseOnlyTheirOwnGrant(t *testing.T) {
+	t.Parallel()
+	c := real.Start(t, binaries, 1)
+	k := newCaller(t, c)
+	for _, p := range pagePrograms(t) {
+		h := p.hold(t, p.name, c.URLs())
+		stronger := api.LockAcquire{Ref: p.name, RunID: k.lock(p.name).Holders[0].RunID, Scope: api.Tree}
+		k.post(http.StatusOK, "/v1/locks/acquire", stronger) // gives the hold a new fencing token
+		h.finish(t)
+		if k.lock(p.name).HolderCount == 0 {
+			t.Errorf("%s has released a later grant of its run", p.name)
 		}
 	}
 }
