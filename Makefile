@@ -144,7 +144,7 @@ operations: ## run every command of docs/OPERATIONS.md, and upgrades under load 
 	$(NEED_TOOLS)
 	$(TEST) -parallel 6 -run TestOperations ./test/fault
 
-recipes: ## run docs/recipes (Ansible, sshd, databases, adb, HAProxy and Spring from Debian, OpenTofu from conda-forge) and clients generated from openapi.yaml
+recipes: ## run docs/recipes (Ansible, sshd, databases, adb, HAProxy, nginx and Spring from Debian, OpenTofu from conda-forge) and clients generated from openapi.yaml
 	$(WANT_TOOLS)
 	PATH="$$PATH:/usr/sbin:$(CURDIR)/build/tofu/bin" $(TEST) -v -run 'TestTheRecipesWork|TestOpenTofu' ./test/lockctl
 	cd test/tools/generated && $(TEST) .

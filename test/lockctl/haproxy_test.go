@@ -23,14 +23,14 @@ import (
 	"lockd/test/real"
 )
 
-// balancerPatience bounds each wait of the test of HAProxy.
+// balancerPatience bounds each wait of the tests of HAProxy and nginx.
 const balancerPatience = 30 * time.Second
 
-// balancer is HAProxy with the configuration of its recipe.
+// balancer is HAProxy or nginx, with the configuration of its recipe.
 type balancer struct {
 	t        *testing.T
 	dir, url string
-	// http connects from 127.0.0.2, and HAProxy from 127.0.0.1.
+	// http connects from 127.0.0.2, and the balancer from 127.0.0.1.
 	http *http.Client
 }
 
@@ -43,12 +43,13 @@ func testHAProxy(t *testing.T, page string) {
 	}
 	cluster.StartAll()
 	config := readBlocks(t, page)[0].Text
-	checkTimeouts(t, config)
-	b := startBalancer(t, cluster, config)
+	checkTimeout(t, config, "timeout client")
+	checkTimeout(t, config, "timeout server")
+	b := startHAProxy(t, cluster, config)
 	b.checkClientAddress()
 	b.checkStream()
 
-	holder := b.hold()
+	holder := b.hold("held")
 	const waiter = `{"ref":"held","run_id":"waiter","ttl":"5m","wait":"5m","poll":"%s"}`
 	b.want(http.StatusAccepted, "/v1/locks/acquire", fmt.Sprintf(waiter, "1s"))
 	cluster.Followers()[0].Kill()
@@ -64,24 +65,29 @@ func testHAProxy(t *testing.T, page string) {
 	b.want(http.StatusOK, "/v1/sessions/"+session.ID+"/keepalive", "{}")
 
 	if err := holder(); err != nil {
-		t.Errorf("lockctl run: %v\n%s", err, b.read("holder.log"))
+		t.Errorf("lockctl run: %v\n%s", err, b.read("held.log"))
 	}
 	b.want(http.StatusOK, "/v1/locks/acquire", fmt.Sprintf(waiter, "25s"))
 }
 
-// checkTimeouts reads the timeouts, because no test can wait for the longest poll.
-func checkTimeouts(t *testing.T, config string) {
-	for _, side := range []string{"client", "server"} {
-		text := regexp.MustCompile(`timeout ` + side + ` (\S+)`).FindStringSubmatch(config)[1]
-		if timeout, _ := time.ParseDuration(text); timeout < api.MaxPoll+30*time.Second {
-			t.Errorf("timeout %s %s is not 30 s longer than the longest poll", side, text)
-		}
+// checkTimeout reads a timeout, because no test can wait for the longest poll.
+func checkTimeout(t *testing.T, config, setting string) {
+	text := regexp.MustCompile(setting + ` (\w+)`).FindStringSubmatch(config)[1]
+	if timeout, _ := time.ParseDuration(text); timeout < api.MaxPoll+30*time.Second {
+		t.Errorf("%s %s is not 30 s longer than the longest poll", setting, text)
 	}
 }
 
-func startBalancer(t *testing.T, cluster *real.Cluster, config string) *balancer {
-	address := fmt.Sprint("127.0.0.1:", real.Ports(t, 1))
-	b := &balancer{t: t, dir: t.TempDir(), url: "https://" + address}
+// newBalancer returns a balancer that does not run yet, and the address on which it must listen.
+func newBalancer(t *testing.T) (b *balancer, address string) {
+	address = fmt.Sprint("127.0.0.1:", real.Ports(t, 1))
+	b = &balancer{t: t, dir: t.TempDir(), url: "https://" + address}
+	b.writeCertificates()
+	return b, address
+}
+
+func startHAProxy(t *testing.T, cluster *real.Cluster, config string) *balancer {
+	b, address := newBalancer(t)
 	local := []string{"/etc/haproxy", b.dir, "bind :7410", "bind " + address}
 	for _, n := range cluster.Nodes {
 		local = append(local, n.Name+".example.com:7410", strings.TrimPrefix(n.URL, "https://"))
@@ -93,14 +99,16 @@ func startBalancer(t *testing.T, cluster *real.Cluster, config string) *balancer
 		}
 	}
 	b.write("haproxy.cfg", config+"\n")
-	b.writeCertificates()
-	cmd := exec.Command("haproxy", "-db", "-f", filepath.Join(b.dir, "haproxy.cfg"))
-	b.spawn(cmd, "haproxy.log")
-	b.await("HAProxy serves", func() bool {
+	b.start("haproxy", "-db", "-f", filepath.Join(b.dir, "haproxy.cfg"))
+	return b
+}
+
+func (b *balancer) start(program string, args ...string) {
+	b.spawn(exec.Command(program, args...), "balancer.log")
+	b.await(program+" serves", func() bool {
 		status, _ := b.call("/readyz", "")
 		return status == http.StatusOK
 	})
-	return b
 }
 
 // writeCertificates gives the balancer the certificate of httptest, which the cluster's CA has not signed.
@@ -144,16 +152,16 @@ func (b *balancer) checkStream() {
 	}
 }
 
-// hold has lockctl hold the reference "held" until finish is called.
-func (b *balancer) hold() (finish func() error) {
+// hold has lockctl hold ref until finish is called. Its output goes to the file REF.log.
+func (b *balancer) hold(ref string) (finish func() error) {
 	cmd := exec.Command(binaries.Lockctl(), "run", "--addr", b.url, "--cacert", "balancer-ca.pem",
-		"--token-file", "token", "held", "--", "sh", "-c", "echo holding; cat")
+		"--token-file", "token", ref, "--", "sh", "-c", "echo holding; cat")
 	input, err := cmd.StdinPipe()
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	exited := b.spawn(cmd, "holder.log")
-	b.await("lockctl holds", func() bool { return strings.Contains(b.read("holder.log"), "holding") })
+	exited := b.spawn(cmd, ref+".log")
+	b.await("lockctl holds", func() bool { return strings.Contains(b.read(ref+".log"), "holding") })
 	return func() error {
 		input.Close()
 		if <-exited; !cmd.ProcessState.Success() {
@@ -177,7 +185,7 @@ func (b *balancer) stall(cluster *real.Cluster) {
 	}()
 	b.t.Cleanup(func() { <-written })
 	b.await("no node is ready", func() bool {
-		return strings.Contains(b.read("haproxy.log"), "'ready' has no server available")
+		return strings.Contains(b.read("balancer.log"), "'ready' has no server available")
 	})
 }
 
@@ -201,7 +209,7 @@ func (b *balancer) want(status int, path, body string) []byte {
 	b.t.Helper()
 	got, response := b.call(path, body)
 	if got != status {
-		b.t.Fatalf("%s: %d %s, want %d\n%s", path, got, response, status, b.read("haproxy.log"))
+		b.t.Fatalf("%s: %d %s, want %d\n%s", path, got, response, status, b.read("balancer.log"))
 	}
 	return response
 }
@@ -209,7 +217,11 @@ func (b *balancer) want(status int, path, body string) []byte {
 func (b *balancer) await(what string, done func() bool) {
 	b.t.Helper()
 	if !real.Poll(balancerPatience, done) {
-		b.t.Fatalf("not in time: %s\n%s%s", what, b.read("haproxy.log"), b.read("holder.log"))
+		logs, _ := filepath.Glob(filepath.Join(b.dir, "*.log"))
+		for _, log := range logs {
+			b.t.Log(b.read(filepath.Base(log)))
+		}
+		b.t.Fatalf("not in time: %s", what)
 	}
 }
 

@@ -72,6 +72,7 @@ var recipesWithServers = map[string]struct {
 	"chat.md":     {"curl", testChat},
 	"handover.md": {"jq", testHandover},
 	"haproxy.md":  {"haproxy", testHAProxy},
+	"nginx.md":    {"nginx", testNginx},
 	"spring.md":   {"javac", testSpring},
 }
 
