@@ -33,6 +33,7 @@ spec:
   # One after the other, the first pod would wait for the second for ever.
   podManagementPolicy: Parallel
   # A JVM caches addresses for 30 s, so the pods must not all move within that time.
+  # With Parallel, this works from Kubernetes 1.34 on. Older versions ignore it.
   minReadySeconds: 20
   selector:
     matchLabels: {app: lockd}
@@ -78,7 +79,8 @@ spec:
             httpGet: {path: /livez, port: 7410, scheme: HTTPS}
             timeoutSeconds: 5
             failureThreshold: 6
-          # This holds up evictions and rolling updates until the pod can acknowledge log entries.
+          # A pod is ready if it can acknowledge log entries. Evictions wait while any other pod is not.
+          # A rolling update waits only for pods that it has replaced: run "lockctl check --voters 3" first.
           readinessProbe:
             httpGet: {path: /readyz, port: 7410, scheme: HTTPS}
             timeoutSeconds: 5
