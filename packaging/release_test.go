@@ -124,8 +124,8 @@ const mirrorSetUp = `export GIT_CONFIG_GLOBAL="$1/gitconfig"
 `
 
 func TestTheManualsMirrorCanBeFetched(t *testing.T) {
-	push := example{"docs/MIRROR.md", "git push"}.read(t)
-	fetch := example{"docs/MIRROR.md", "go get"}.read(t)
+	push := example{"docs/clients/go.md", "git push"}.read(t)
+	fetch := example{"docs/clients/go.md", "go get"}.read(t)
 	tag := regexp.MustCompile(`v\d+\.\d+\.\d+`).FindString(fetch)
 	clone, server := copyRepository(t), t.TempDir()
 	// The clone has the release's tag, but no history, which would take long to push.

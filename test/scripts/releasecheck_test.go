@@ -232,7 +232,7 @@ func TestAReleaseDeletesTheSavedResults(t *testing.T) {
 		"clients/java/pom.xml":                 "<artifactId>lockd<\n0.2.0-dev",
 		"README.md":                            "The current release is 0.1.0",
 		"docs/OPERATIONS.md":                   "^release: 0.1.0",
-		"docs/MIRROR.md":                       "v0.1.0",
+		"docs/clients/go.md":                   "v0.1.0",
 		".git/bin/go":                          "#!/bin/sh",
 		".git/docs":                            "",
 		".git/build":                           "echo the release is committed; exit 1",
