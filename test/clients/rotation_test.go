@@ -2,6 +2,7 @@ package clients
 
 import (
 	"crypto/rand"
+	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
 	"net"
@@ -30,12 +31,20 @@ func (x *trial) restartWithNewCA(n *real.Node) string {
 	x.must(err)
 	certificate, err := key.ClientCertificate([]string{"127.0.0.1"}, time.Now())
 	x.must(err)
+	x.restartWithCertificate(n, certificate, ca)
+	return string(ca)
+}
+
+// restartWithCertificate restarts a node with a certificate that ca has signed.
+func (x *trial) restartWithCertificate(n *real.Node, certificate tls.Certificate, ca []byte) {
 	private, err := x509.MarshalPKCS8PrivateKey(certificate.PrivateKey)
 	x.must(err)
+	text := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})
+	for _, der := range certificate.Certificate {
+		text = append(text, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})...)
+	}
 	file := filepath.Join(x.TempDir(), "node.pem")
-	x.must(os.WriteFile(file,
-		append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate.Certificate[0]}),
-			pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})...), 0o600))
+	x.must(os.WriteFile(file, text, 0o600))
 
 	transport := &http.Transport{DisableKeepAlives: true}
 	x.HTTP.Transport = real.Authenticate(transport)
@@ -44,7 +53,6 @@ func (x *trial) restartWithNewCA(n *real.Node) string {
 	n.Args = append(n.Args, "--tls-cert="+file, "--tls-key="+file)
 	n.Start()
 	x.AwaitReady(n)
-	return string(ca)
 }
 
 // rereadsFiles has one holder with credentials alone, and one with a CA file beside them. They reach a single node

@@ -64,6 +64,7 @@ var scenarios = []struct {
 	{name: "reads credentials, also rotated ones", run: readsCredentials, closed: true},
 	{name: "keeps a lock with the new CA and addresses in its files", run: rereadsFiles, closed: true},
 	{name: "keeps a lock through a key rotation and later restarts", run: outlivesKeyRotation, closed: true},
+	{name: "trusts an intermediate CA without its root", run: trustsIntermediateCA, closed: true},
 	{name: "reads files in any encoding", run: readsAnyEncoding, closed: true},
 	{name: "learns the voters, and outlives the node that it was given", run: learnsVoters, closed: true},
 	{name: "learns nothing through a proxy, or beside one", run: keepsToProxy, closed: true},

@@ -23,6 +23,7 @@ REREAD = 1.0  # how often the credentials and the CA file are read while the nod
 NODE_URL = re.compile(r"https://([\w.-]+|\[[0-9a-f:.]+\])(:\d{1,5})?", re.ASCII)  # only proxies have paths
 OWN_AUTHORITY = "lockd client authority "  # begins the name of a CA that comes from a cluster key
 BROKEN_TEXT = "the file is cut off or mixes encodings: save it as UTF-8"
+PARTIAL_CHAIN = 0x80000  # ssl.VERIFY_X509_PARTIAL_CHAIN, which has no name in Python 3.9
 
 
 def real_clock() -> Callable[[], float]:
@@ -46,6 +47,13 @@ def read_credentials(source: str) -> dict[str, Any]:
     raise Error(f"credentials: {why}; use the file that `lockctl user add` has written, or its content")
 
 
+def new_context(cafile: str | None = None, cadata: str | None = None) -> ssl.SSLContext:
+    """Is `ssl.create_default_context`, but trusts an intermediate CA without its root, as the other clients do."""
+    context = ssl.create_default_context(cafile=cafile, cadata=cadata)
+    context.verify_flags |= PARTIAL_CHAIN
+    return context
+
+
 def trust(ca_file: str, raw: bytes) -> ssl.SSLContext:
     """Returns a context that trusts the certificates in a PEM file, whose content is `raw`, and no others."""
     try:
@@ -55,8 +63,8 @@ def trust(ca_file: str, raw: bytes) -> ssl.SSLContext:
     if "-----BEGIN" not in text:  # without cadata, ssl would trust the system's authorities
         raise Error(f"{ca_file} contains no PEM certificate")
     if text == raw.decode("utf-8", "replace").replace("\r\n", "\n") and os.path.isfile(ca_file):
-        return ssl.create_default_context(cafile=ca_file)  # knows more kinds of PEM blocks than cadata
-    return ssl.create_default_context(cadata=text.encode("ascii", "ignore").decode())
+        return new_context(cafile=ca_file)  # knows more kinds of PEM blocks than cadata
+    return new_context(cadata=text.encode("ascii", "ignore").decode())
 
 
 def is_loopback(host: str) -> bool:
@@ -95,7 +103,7 @@ class Cluster:
         self._ca = self._read_ca(found)
         self.tls = self._trust(self._ca) if self._ca_file or self._ca else None
         if not self.tls and any(urlsplit(address).scheme == "https" for address in self.given):
-            self.tls = ssl.create_default_context()  # slow with the system's authorities
+            self.tls = new_context()  # slow with the system's authorities
         self.may_learn = self._is_safe_to_learn()
         self.voters: list[str] = []  # in lower case
 
@@ -103,7 +111,7 @@ class Cluster:
         return Path(self._ca_file).read_bytes() if self._ca_file else (credentials.get("ca") or "").encode()
 
     def _trust(self, ca: bytes) -> ssl.SSLContext:
-        return trust(self._ca_file, ca) if self._ca_file else ssl.create_default_context(cadata=ca.decode())
+        return trust(self._ca_file, ca) if self._ca_file else new_context(cadata=ca.decode())
 
     def _is_safe_to_learn(self) -> bool:
         """TLS must keep the token from every host that the cluster's own CA does not vouch for."""

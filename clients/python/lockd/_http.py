@@ -13,7 +13,7 @@ from functools import lru_cache
 from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
-from ._cluster import Cluster, now
+from ._cluster import Cluster, new_context, now
 from ._dial import NEXT_ADDRESS, dial
 from ._fork import forgetters, inherited
 from ._proxy import Proxy, proxy_for
@@ -88,7 +88,7 @@ class Connection(Wire):
         connection = cls(address, raw, None if url.scheme == "https" else proxy)
         try:
             if url.scheme == "https":
-                await connection.read(connection.handshake(tls or ssl.create_default_context(), url.hostname))
+                await connection.read(connection.handshake(tls or new_context(), url.hostname))
         except BaseException:
             connection.close()
             raise

@@ -97,7 +97,10 @@ function send(pool: Pool, url: string, options: https.RequestOptions, proxy?: Pr
     headers: { ...options.headers, ...proxy.headers, Host: new URL(target).host },
   };
   const way = { agent: agents.get(key), lookup: lookup(lane), ...relay };
-  return protocol.request(target, { ...options, ...way }).on("socket", (socket) => socket.unref());
+  // Trust an intermediate CA without its root, as the other clients do. Without a CA of the client's own, this option
+  // would make Node.js ignore NODE_EXTRA_CA_CERTS.
+  const trust = { allowPartialTrustChain: Boolean(options.ca) };
+  return protocol.request(target, { ...options, ...way, ...trust }).on("socket", (socket) => socket.unref());
 }
 
 export function closeIdleConnections(matches: (socket: Socket, pool: Pool) => boolean = () => true): void {
