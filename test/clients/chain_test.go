@@ -37,9 +37,10 @@ func (x *trial) issue(template *x509.Certificate, issuer *tls.Certificate) *tls.
 	return &tls.Certificate{Certificate: append([][]byte{der}, issuer.Certificate...), PrivateKey: key, Leaf: leaf}
 }
 
+// issueCA leaves out the key usage, as "openssl req -x509" does. By default, Python 3.13 refuses such a CA.
 func (x *trial) issueCA(name string, issuer *tls.Certificate) *tls.Certificate {
 	return x.issue(&x509.Certificate{
-		Subject: pkix.Name{CommonName: name}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
+		Subject: pkix.Name{CommonName: name}, IsCA: true, BasicConstraintsValid: true,
 	}, issuer)
 }
 
