@@ -29,11 +29,13 @@ const layouts = `n1,n3,n5$ mkdir /var/lib/lockd && mount -t tmpfs none /var/lib/
 const tokenRises = `n1$ lockctl thaw --now
 	n4$ lockctl --credentials ci.lockd run prod/x -- printenv LOCKD_FENCE >>tokens && sort -cnu tokens`
 
-// certificateTools defines "issue CA", which makes that CA and a certificate for all nodes, and "served CA".
+// certificateTools defines "served CA", and "issue CA", which makes that CA, an intermediate CA, and a certificate
+// for all nodes. Further arguments of "issue" are for openssl.
 const certificateTools = `n4$ req() { openssl req -x509 -newkey ed25519 -nodes -subj /CN=$1 -keyout $1.key "${@:2}"; }
 	n4$ names=subjectAltName=IP:10.0.0.1,IP:10.0.0.2,IP:10.0.0.3,IP:10.0.0.13
-	n4$ ca() { test -e $1.pem || req $1 -out $1.pem; }
-	n4$ issue() { ca $1 && req node -out node.crt -CA $1.pem -CAkey $1.key -addext $names; }
+	n4$ ca() { test -e $1.pem || { req $1 -out $1.pem && req $1-sub -out $1-sub.pem -CA $1.pem -CAkey $1.key; }; }
+	n4$ leaf() { req node -out leaf.crt -CA $1-sub.pem -CAkey $1-sub.key -addext $names "${@:2}"; }
+	n4$ issue() { ca $1 && leaf "$@" && cat leaf.crt $1-sub.pem >node.crt; }
 	n4$ served() { curl -fsS --fail-early --noproxy '*' --cacert $1.pem https://10.0.0.{1,2}:7410/readyz; }
 `
 
@@ -241,6 +243,14 @@ func editAsCommand(block string) string {
 	return settingBlock.ReplaceAllString(block, command)
 }
 
+// instructions returns those in the blocks of a part of the manual.
+func (s *site) instructions(markdown string) (all []instruction) {
+	for _, block := range real.Blocks(markdown) {
+		all = append(all, s.parse(editAsCommand(block.Text))...)
+	}
+	return all
+}
+
 // runSection runs a procedure, and checks that the cluster is whole afterwards. The page shows what
 // the procedure prints the first time.
 func (s *site) runSection(title, section string) {
@@ -249,13 +259,11 @@ func (s *site) runSection(title, section string) {
 	}
 	s.run(around[title].before)
 	began := time.Now()
-	for _, block := range real.Blocks(section) {
-		for _, i := range s.parse(editAsCommand(block.Text)) {
-			if s.followed[title] && !i.polls {
-				i.shown = anyLines
-			}
-			s.follow(i)
+	for _, i := range s.instructions(section) {
+		if s.followed[title] && !i.polls {
+			i.shown = anyLines
 		}
+		s.follow(i)
 	}
 	s.followed[title] = true
 	if title != "Add machines" {

@@ -69,6 +69,14 @@ func TestAHolderThatUsesOnlyACutFollowerLosesItsLock(t *testing.T) {
 }
 
 func runOnThreeMembers(t *testing.T, scripts ...string) {
+	s := newThreeMembers(t)
+	for _, lines := range scripts {
+		s.run(lines)
+	}
+}
+
+// newThreeMembers returns a site with a cluster on n1, n2 and n3. It skips a short test.
+func newThreeMembers(t *testing.T) *site {
 	if !real.Long() {
 		t.Skip("part of 'make fault'")
 	}
@@ -76,7 +84,7 @@ func runOnThreeMembers(t *testing.T, scripts ...string) {
 	inMemoryAndParallel(t)
 	needNamespaces(t)
 	s := newSite(t)
-	for _, lines := range append([]string{threeMembers, refused}, scripts...) {
-		s.run(lines)
-	}
+	s.run(threeMembers)
+	s.run(refused)
+	return s
 }

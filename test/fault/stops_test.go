@@ -1,0 +1,95 @@
+package fault
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"lockd/test/real"
+)
+
+// These tests follow OPERATIONS.md while something is wrong. Its steps must stop the operator before they do harm.
+
+// steps returns the instructions of a section of OPERATIONS.md, from the step with the number first on.
+func (s *site) steps(title, first string) []instruction {
+	page, err := os.ReadFile(filepath.Join(real.Root(), "docs", "OPERATIONS.md"))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	_, section, _ := strings.Cut(string(page), "\n## "+title+"\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	_, section, found := strings.Cut(section, "\n"+first+". ")
+	if !found {
+		s.t.Fatalf("%q has no step %s", title, first)
+	}
+	return s.instructions(section)
+}
+
+func (s *site) followAll(steps []instruction) {
+	for _, i := range steps {
+		s.follow(i)
+	}
+}
+
+// followUntil follows the steps until a command fails with these words. The test fails if none does.
+func (s *site) followUntil(words string, steps []instruction) {
+	s.t.Helper()
+	for _, i := range steps {
+		for _, name := range i.machines {
+			command, output, ok := adaptations.Replace(i.command), "", false
+			real.Await(s.t, 3*time.Minute, command, func() bool {
+				output, ok = s.machines[name].run(command)
+				return ok || !i.polls || strings.Contains(output, words)
+			})
+			s.t.Logf("%s$ %s\n%s", name, command, output)
+			if !ok && strings.Contains(output, words) {
+				return
+			}
+			if !ok {
+				s.t.Fatalf("the command must succeed, or fail with %q", words)
+			}
+		}
+	}
+	s.t.Fatalf("no command has failed with %q", words)
+}
+
+// newJobsWork shows that clients accept n2 and n3, and that new jobs print nothing, whichever node they try first.
+const newJobsWork = `n4$ job() { lockctl --credentials ci.lockd "$@" run prod/x -- true 2>&1 || echo failed; }
+	n4$ said=$(job --addr https://10.0.0.2:7410; job --addr https://10.0.0.3:7410; for i in {1..10}; do job; done)
+	n4$ echo "$said"; test -z "$said"
+	n1$ test -z "$(lockctl key list -o plain)"`
+
+func TestOperationsStopAtAWrongCertificate(t *testing.T) {
+	const (
+		lacksChain   = `n4$ issue company-ca && cp leaf.crt node.crt`
+		lacksAddress = `n4$ names=subjectAltName=DNS:n1.test issue company-ca`
+		correct      = `n4$ issue company-ca`
+		expiresSoon  = `n4$ issue company-ca -days 3
+			n1,n2,n3$ install -o lockd -m 600 node.crt node.key /etc/lockd/
+			n1? refused 'of n1 expires.*of n2 expires.*of n3 expires' lockctl check`
+	)
+	s := newThreeMembers(t)
+	s.run("n4$ make install\n" + certificateTools + jobStarts)
+	stopsAt := func(mistake, words string, steps []instruction) {
+		t.Helper()
+		s.run(mistake)
+		s.followUntil(words, steps)
+		s.run("n2$ systemctl reboot\nn2? lockctl check --serving\n" + newJobsWork)
+	}
+
+	adoption := s.steps("Use your own certificates", "1")
+	stopsAt(lacksChain, "unknown authority", adoption)
+	stopsAt(lacksAddress, "clients refuse", adoption)
+	s.run(correct)
+	s.followAll(adoption)
+
+	renewal := s.steps("Rotate certificates", "2") // the CA stays
+	s.run(expiresSoon)
+	stopsAt(lacksChain, "unknown authority", renewal)
+	stopsAt(lacksAddress, "IP SANs", renewal)
+	s.run(correct)
+	s.followAll(renewal)
+	s.run(jobFinishes + "\nn4$ ! grep . job.log")
+}
