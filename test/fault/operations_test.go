@@ -53,11 +53,13 @@ const (
 
 // adaptations turns what a person types into what the test runs. The machines have no Go, so the link
 // "checkout" names the program that a build would make. A person who repeats a procedure leaves out the
-// commands that add what exists.
+// commands that add what exists. The page says only in words when a machine gets its new address.
 var adaptations = strings.NewReplacer(
 	"make build", "cp -P --remove-destination checkout bin/lockd",
 	"sudo lockctl member invite n4", "lockctl member list | grep -w n4 || sudo lockctl member invite n4",
 	"sudo lockctl member invite n5", "lockctl member list | grep -w n5 || sudo lockctl member invite n5",
+	"sudo lockd check-config && sudo systemctl restart",
+	"change_address && sudo lockd check-config && sudo systemctl restart",
 )
 
 // around has what the test runs before and after the commands of a section, as lines of that page.
@@ -67,11 +69,10 @@ var around = map[string]struct {
 	// isSlow says that only a long test repeats the section.
 	isSlow bool
 }{
-	"Install":           {after: `n1$ lockctl key get kept | grep first || lockctl key acquire kept --run-id first`},
-	"Add machines":      {after: `n5? lockctl status 2>&1 | grep '5 of 5 voters'`},
-	"Replace a machine": {before: `n3$ systemctl stop lockd`},
+	"Install":      {after: `n1$ lockctl key get kept | grep first || lockctl key acquire kept --run-id first`},
+	"Add machines": {after: `n5? lockctl status 2>&1 | grep '5 of 5 voters'`},
 	"Move to new addresses": {
-		before: `n3$ ip -4 addr flush dev eth0 && ip addr add 10.0.0.13/24 dev eth0`,
+		before: `n3$ change_address() { ip -4 addr flush dev eth0 && ip addr add 10.0.0.13/24 dev eth0; }`,
 		after: `n1$ lockctl member list | grep 10.0.0.13:7411
 			n3$ test $(grep -c ^peer-advertise /etc/lockd/lockd.yaml) = 1`,
 	},

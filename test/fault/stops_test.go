@@ -93,3 +93,27 @@ func TestOperationsStopAtAWrongCertificate(t *testing.T) {
 	s.followAll(renewal)
 	s.run(jobFinishes + "\nn4$ ! grep . job.log")
 }
+
+// allMoveWithoutN2 gives each node the new addresses of all others, as "Move to new addresses" says.
+const allMoveWithoutN2 = `n1,n3$ move() { systemctl stop lockd && ip -4 addr flush dev eth0 && ip addr add $1/24 dev eth0; }
+	n1,n3$ configure() { printf 'peer-advertise: %s:7411\npeer: %s\n' $1 $2 >>/etc/lockd/lockd.yaml; }
+	n1$ move 10.0.0.11 && configure 10.0.0.11 n2=10.0.0.12:7411,n3=10.0.0.13:7411
+	n3$ move 10.0.0.13 && configure 10.0.0.13 n1=10.0.0.11:7411,n2=10.0.0.12:7411
+	n1,n3$ systemctl start lockd
+	n1,n3? lockctl check --serving`
+
+func TestOperationsStopWhileANodeIsDown(t *testing.T) {
+	s := newThreeMembers(t)
+	s.run(`n2$ systemctl stop lockd
+		n1,n3$ state() { cat /run/lockd.pid /etc/lockd/lockd.yaml /var/lib/lockd/cluster.key; }; before=$(state)`)
+	for _, steps := range [][]instruction{
+		s.steps("Replace a machine", "1"),
+		s.steps("Reboot the nodes", "2"), // n2 has failed while n1 was patched
+		s.steps("Move to new addresses", "1"),
+		s.steps("Rotate the cluster key", "1"),
+	} {
+		s.followUntil("n2 does not answer", steps)
+		s.run(`n1,n3$ test "$(state)" = "$before"`)
+	}
+	s.run(allMoveWithoutN2)
+}
