@@ -31,7 +31,7 @@ type network struct {
 	subnet string
 }
 
-// networks counts those of this process. Four in a row can exist at the same time.
+// networks counts those of this process. Eight in a row can exist at the same time.
 var networks atomic.Int32
 
 // newNetwork creates the namespaces and removes them when the test ends. It also removes
@@ -39,10 +39,10 @@ var networks atomic.Int32
 func newNetwork(tb testing.TB, nodes int) *network {
 	tb.Helper()
 	removeOrphans(tb)
-	pid, number := os.Getpid(), int(networks.Add(1)%4)
+	pid, number := os.Getpid(), int(networks.Add(1)%8)
 	n := &network{
 		tb: tb, nodes: nodes, prefix: fmt.Sprintf("lk%dx%d", pid, number),
-		subnet: fmt.Sprintf("10.%d.%d", 64+pid%128, pid/128%64*4+number),
+		subnet: fmt.Sprintf("10.%d.%d", 64+pid%128, pid/128%32*8+number),
 	}
 	tb.Cleanup(n.remove)
 	n.ip("link", "add", n.prefix, "type", "bridge")
