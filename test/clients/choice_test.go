@@ -80,7 +80,7 @@ func usesLeaderWhileBusy(x *trial) {
 		x.AwaitReady(x.Nodes...)
 	}
 	leader := x.Leader()
-	for range 10 {
+	for range 6 { // TypeScript and Java send up to three commands in each
 		cycle()
 	}
 	if got := requestsAt(leader, "/acquire"); got > 0 {
