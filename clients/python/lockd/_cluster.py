@@ -51,7 +51,8 @@ def new_context(cafile: str | None = None, cadata: str | None = None) -> ssl.SSL
     """Is `ssl.create_default_context`, but accepts the same CAs as the other clients."""
     context = ssl.create_default_context(cafile=cafile, cadata=cadata)
     context.verify_flags |= PARTIAL_CHAIN  # an intermediate CA needs no root
-    context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # the default from 3.13 on refuses a CA without keyUsage
+    if cafile or cadata:
+        context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # the default from 3.13 on refuses a CA without keyUsage
     return context
 
 
