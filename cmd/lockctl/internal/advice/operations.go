@@ -43,7 +43,8 @@ func RotateKey(keyFile string) string {
 	}
 	return `whoever has the cluster key can still pose as any member. To lock the removed machines out, change it:
   umask 077; sudo cat ` + file + ` >old.key; lockd key >new.key    # here; then copy both files to all members
-Then run the first of these lines on all members, then the second on all, then the third:
+Then run the first of these lines on all members, then the second on all, then the third.
+Before each, "sudo lockctl check" must find all members healthy, or one that is down cannot return:
   ` + round("old.key new.key") + `
   ` + round("new.key old.key") + `
   ` + round("new.key") + `
