@@ -92,6 +92,26 @@ func usesLeaderWhileBusy(x *trial) {
 	})
 }
 
+// A client that gave each machine 2.5 s would mostly miss the limit in one of its starts.
+func skipsMachinesThatAreOff(x *trial) {
+	const machines, starts, limit = 12, 3, 20 * time.Second
+	urls := []string{x.Leader().URL}
+	for range machines {
+		off := real.StartProxy(x.T, hostOf(x.Leader()))
+		off.LosePackets(true)
+		urls = append(urls, "http://"+off.Addr())
+	}
+	x.env = append(x.env, "LOCKD_ADDR="+strings.Join(urls, ","))
+	var started []*driver
+	for range starts {
+		started = append(started, x.console().do(step{Do: "lock", Options: options{"shared": true}}))
+	}
+	began := time.Now()
+	for _, d := range started {
+		d.wantBy(began, limit, "held .*")
+	}
+}
+
 // inEachLanguageCalmly runs a long test on nodes that have not started yet.
 func inEachLanguageCalmly(t *testing.T, test func(*trial)) {
 	needDrivers(t)

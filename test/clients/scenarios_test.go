@@ -80,6 +80,7 @@ var scenarios = []struct {
 	{name: "keeps its time limit if all nodes are down", run: limitsWaitWithoutNodes},
 	{name: "tries a lock through a failover", run: triesThroughFailover},
 	{name: "counts an outage from its start", run: countsOutageFromStart},
+	{name: "skips machines that are off when it starts", run: skipsMachinesThatAreOff},
 	{name: "leaves a silent node while it waits", run: leavesSilentNode},
 	{name: "refuses wrong values by name", run: checksValues},
 	{name: "keeps a lock beside a crowd of waiters", run: keepsLockInCrowd},

@@ -310,7 +310,7 @@ class Caller:
 
         async def use_new() -> Response | Exception:
             try:
-                new = await self.pool.open(address, call.is_cleanup)
+                new = await self.pool.open(address, call.is_cleanup, self.choice.dial_timeout(call.failures))
                 return await new.read(use(new))
             except FAILURES as error:  # asyncio would log it if the call has ended
                 return error

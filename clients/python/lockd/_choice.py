@@ -12,6 +12,7 @@ AVOID = 10.0  # how long a node that has failed is asked only after the others
 BUSY_REQUESTS = 32  # that many within BUSY_WINDOW make a client busy for BUSY_TIME
 BUSY_WINDOW = 4.0
 BUSY_TIME = 10.0
+FIRST_DIAL = 0.5  # how long a new client waits for a TCP connection while other nodes are untried
 
 
 class Choice:
@@ -44,6 +45,11 @@ class Choice:
         failed_at = max(self._failed_at[address], self.served_at - AVOID)  # older failures are forgotten
         cluster = self._cluster
         return failed_at, address.lower() not in cluster.voters, address not in cluster.given, self._ranks[address]
+
+    def dial_timeout(self, failures: int) -> float | None:
+        """A new client cannot know which addresses belong to machines that are off, or gone."""
+        is_new = self.served_at == -math.inf
+        return FIRST_DIAL if is_new and failures + 1 < len(self._cluster.addresses) else None
 
     def note_request(self) -> None:
         time = now()

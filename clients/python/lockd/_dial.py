@@ -121,8 +121,11 @@ def count_lanes(address: str) -> int:
     return 1
 
 
-async def dial(url: SplitResult) -> socket.socket:
-    """Returns a connection to the first address of the host that accepts one. The fragment names a lane."""
+async def dial(url: SplitResult, timeout: float | None = None) -> socket.socket:
+    """Returns a connection to the first address of the host that accepts one. The fragment names a lane.
+
+    `timeout` counts from the try of the last address, so it does not limit the lookup.
+    """
     host, failure = host_of(url), OSError()
     untried = await host.resolve(int(url.fragment or 0))
     connecting: list[socket.socket] = []
@@ -135,7 +138,10 @@ async def dial(url: SplitResult) -> socket.socket:
             except OSError as error:
                 failure = error
                 continue
-            for raw in await writable(connecting, NEXT_ADDRESS if untried else None):
+            ready = await writable(connecting, NEXT_ADDRESS if untried else timeout)
+            if not ready and not untried:
+                raise TimeoutError("timed out")
+            for raw in ready:
                 code = raw.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
                 connecting.remove(raw)
                 if not code:

@@ -39,10 +39,10 @@ class Response(NamedTuple):
 proxied: set[str] = set()  # the addresses that were last reached through a proxy
 
 
-async def connect(address: str, tls: ssl.SSLContext | None) -> Connection:
+async def connect(address: str, tls: ssl.SSLContext | None, dial_timeout: float | None = None) -> Connection:
     """Connects directly, or through the proxy if that fails or takes long. The way that has worked goes first."""
     if not (proxy := proxy_for(urlsplit(address))):
-        return await Connection.open(address, tls, None)
+        return await Connection.open(address, tls, None, dial_timeout)
     ways = [proxy, None] if address in proxied else [None, proxy]
     tries: dict[Proxy | None, asyncio.Task[Connection]] = {}
     winner = None
@@ -82,9 +82,10 @@ class Connection(Wire):
         super().__init__(raw)
 
     @classmethod
-    async def open(cls, address: str, tls: ssl.SSLContext | None, proxy: Proxy | None) -> Connection:
+    async def open(cls, address: str, tls: ssl.SSLContext | None, proxy: Proxy | None,
+                   dial_timeout: float | None = None) -> Connection:
         url = urlsplit(address)
-        raw = await (proxy.dial(url) if proxy else dial(url))
+        raw = await (proxy.dial(url) if proxy else dial(url, dial_timeout))
         connection = cls(address, raw, None if url.scheme == "https" else proxy)
         try:
             if url.scheme == "https":
@@ -211,10 +212,10 @@ class Pool:
             connection.close()  # frees its file
         return self._take_idle(address)
 
-    async def open(self, address: str, may_borrow: bool) -> Connection:
+    async def open(self, address: str, may_borrow: bool, dial_timeout: float | None = None) -> Connection:
         """Returns a new connection. With `may_borrow`, the reserve stands in if the process has no file left."""
         try:
-            return await connect(address, self._cluster.tls)
+            return await connect(address, self._cluster.tls, dial_timeout)
         except OSError as error:
             if may_borrow and self.reserve and is_out_of_files(error):
                 return self.take(address, True) or await self.open(address, False)

@@ -11,6 +11,8 @@ export interface Request {
   pool: Pool;
   /** How long the node may hold back its answer to a waiting acquire. */
   pollMs?: number;
+  /** How long the node may take to accept a new connection. */
+  dialMs?: number;
 }
 
 export interface Answer {

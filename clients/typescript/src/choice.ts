@@ -8,6 +8,8 @@ const AVOID_MS = 10_000;
 const BUSY_REQUESTS = 32;
 const BUSY_WINDOW_MS = 4000;
 const BUSY_MS = 10_000;
+/** How long a new client waits for a TCP connection while other nodes are untried. */
+const FIRST_DIAL_MS = 500;
 
 interface Node {
   url: string;
@@ -62,6 +64,11 @@ export class Choice {
       last((url) => !this.voters.includes(url.toLowerCase()), a, b) ||
       last((url) => !this.given.includes(url), a, b) ||
       a.rank - b.rank)[0].url;
+  }
+
+  /** A new client cannot know which addresses belong to machines that are off, or gone. */
+  dialMs(attempts: number): number | undefined {
+    return this.#servedAt === 0 && attempts < this.#nodes.size ? FIRST_DIAL_MS : undefined;
   }
 
   noteRequest(): void {

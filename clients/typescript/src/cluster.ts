@@ -242,7 +242,8 @@ export class Cluster {
       const pollMs = pollUntil && (attempts > 1 ? 0 : Math.max(Math.min(pollUntil - sent, POLL_MS), 0));
       try {
         const timeoutMs = attemptMs * (attempts > nodes ? 2 : 1);
-        const answer = await this.#attempt(address, { pollMs, ...request }, timeoutMs, deadline, options);
+        const dialMs = this.choice.dialMs(attempts);
+        const answer = await this.#attempt(address, { pollMs, dialMs, ...request }, timeoutMs, deadline, options);
         deadline.noteAnswer();
         this.choice.noteAnswer();
         if (now() >= this.#learnAt) void this.#learnFrom(address);

@@ -2,11 +2,11 @@
 import { closeSync, openSync } from "node:fs";
 import http from "node:http";
 import https from "node:https";
-import type { Socket } from "node:net";
+import { isIP, type Socket } from "node:net";
 import { devNull } from "node:os";
 import { laneOf, lookup, withoutLane } from "./lanes.js";
 import { type Proxy, proxyFor, useTunnels } from "./proxy.js";
-import { clearTimeout, setTimeout } from "./timers.js";
+import { clearTimeout, setImmediate, setTimeout } from "./timers.js";
 
 /** How many commands to one cluster get a connection each. More share a stream. */
 export const MAX_COMMANDS = 32;
@@ -101,6 +101,18 @@ function send(pool: Pool, url: string, options: https.RequestOptions, proxy?: Pr
   // would make Node.js ignore NODE_EXTRA_CA_CERTS.
   const trust = { allowPartialTrustChain: Boolean(options.ca) };
   return protocol.request(target, { ...options, ...way, ...trust }).on("socket", (socket) => socket.unref());
+}
+
+/** Closes a socket to url if the node neither accepts nor refuses it within ms. The lookup does not count. */
+export function limitDial(socket: Socket, url: string, ms: number): void {
+  if (!socket.connecting || proxyFor(url)) return;
+  const check = () => {
+    if (socket.connecting) socket.destroy(new Error("no answer"));
+  };
+  // If the event loop was blocked, it runs its timers before it notices the connection.
+  const start = () => setTimeout(() => setImmediate(check), ms).unref();
+  if (isIP(new URL(url).hostname.replace(/[[\]]/g, ""))) start();
+  else socket.once("lookup", start);
 }
 
 export function closeIdleConnections(matches: (socket: Socket, pool: Pool) => boolean = () => true): void {

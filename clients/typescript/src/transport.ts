@@ -2,7 +2,7 @@
 import type http from "node:http";
 import type { Answer, Attempt, Request } from "./attempt.js";
 import { awake } from "./clock.js";
-import { freeSpareFile, isOutOfFiles, MAX_COMMANDS, type StartRequest } from "./connections.js";
+import { freeSpareFile, isOutOfFiles, limitDial, MAX_COMMANDS, type StartRequest } from "./connections.js";
 import { Refused } from "./errors.js";
 import type { Json } from "./json.js";
 import { ATTEMPT_MS } from "./limits.js";
@@ -121,12 +121,13 @@ export class Transport {
 
   async #overHTTP(attempt: Attempt, request: Request): Promise<Answer> {
     if (attempt.isAborted) return attempt.answer;
-    const { method, path, body, pool, pollMs } = request;
+    const { method, path, body, pool, pollMs, dialMs } = request;
     const data = JSON.stringify(pollMs === undefined ? body : { ...body, poll: `${Math.ceil(pollMs)}ms` });
     const outgoing = this.#start(method, attempt.address + path, { "Content-Type": "application/json" }, pool);
     attempt.onAbort = () => outgoing.destroy(new Error("no answer"));
     outgoing.on("socket", (socket) => {
       attempt.socket = socket;
+      if (dialMs) limitDial(socket, attempt.address, dialMs);
     });
     try {
       const response = await new Promise<http.IncomingMessage>((resolve, reject) => {

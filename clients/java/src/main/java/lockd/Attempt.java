@@ -13,6 +13,8 @@ final class Attempt {
     static final long PROBE_MS = 1500;
     /** For a node that answers probes to answer a command. It gives up after 25 s. */
     private static final long COMMAND_MS = 30_000;
+    /** How late a response to a new client is before it checks that the node's machine is on. */
+    private static final long CHECK_AFTER_MS = 200;
 
     /** What a probe has found. */
     enum Health { SERVES, LEADERLESS, SILENT }
@@ -29,6 +31,8 @@ final class Attempt {
     private final long answerDue;
     private final long generation;
     private final long sentAt = System.nanoTime();
+    /** The client is new, and has other nodes to try. */
+    boolean skipsNodeThatIsOff;
     private long end;
     private Health former = Health.SERVES;
     private volatile boolean othersServe;
@@ -48,6 +52,9 @@ final class Attempt {
     Json run() throws IOException, InterruptedException {
         CompletableFuture<Json> answer = cluster.transport().send(node, call, pollMs);
         try {
+            if (skipsNodeThatIsOff) {
+                checkNodeIsOn(answer);
+            }
             while (!await(answer, call.kind == Call.Kind.COMMAND ? PROBE_EVERY_MS : Clock.FOREVER)) {
                 CompletableFuture<Health> probe = cluster.probe(node);
                 await(CompletableFuture.anyOf(answer, probe), Clock.FOREVER);
@@ -67,6 +74,17 @@ final class Attempt {
             throw e.getCause() instanceof IOException failure ? failure : new IOException(e.getCause());
         } finally {
             answer.cancel(true);
+        }
+    }
+
+    private void checkNodeIsOn(CompletableFuture<Json> answer) throws IOException, InterruptedException {
+        if (await(answer, CHECK_AFTER_MS)) {
+            return;
+        }
+        CompletableFuture<Boolean> isOff = cluster.connections().isOff(node);
+        await(CompletableFuture.anyOf(answer, isOff), PROBE_EVERY_MS); // a lookup may take longer
+        if (!answer.isDone() && isOff.getNow(false)) {
+            throw new IOException("no answer");
         }
     }
 

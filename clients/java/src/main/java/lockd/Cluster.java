@@ -125,7 +125,9 @@ final class Cluster {
             }
             call.onSend.run();
             try {
-                Json body = new Attempt(this, node, call, pollMs, call.attemptMs * (attempts > count ? 2 : 1)).run();
+                var attempt = new Attempt(this, node, call, pollMs, call.attemptMs * (attempts > count ? 2 : 1));
+                attempt.skipsNodeThatIsOff = attempts < count && !nodes.hasServed();
+                Json body = attempt.run();
                 call.deadline.noteAnswer();
                 nodes.noteAnswer();
                 voters.refresh(node);

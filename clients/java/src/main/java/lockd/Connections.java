@@ -3,6 +3,7 @@ package lockd;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.net.SocketTimeoutException;
 import java.net.URI;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
@@ -21,6 +22,8 @@ import java.util.concurrent.atomic.AtomicLong;
 final class Connections {
     /** How long a node may take to accept a connection before the proxy is tried. */
     private static final int DIRECT_MS = 250;
+    /** How long a new client waits for a TCP connection while other nodes are untried. */
+    private static final int FIRST_DIAL_MS = 500;
     private static final Duration TRIAL = Duration.ofSeconds(5);
 
     private final Settings settings;
@@ -33,6 +36,8 @@ final class Connections {
     private final Map<Node, String> proxyFailures = new ConcurrentHashMap<>();
     /** For each node, the last IP address at which lockd has responded to a request without the host's name. */
     private final Map<Node, String> confirmedIps = new ConcurrentHashMap<>();
+    /** The checks of {@link #isOff} that are under way. Calls share them. */
+    private final Map<Node, CompletableFuture<Boolean>> dials = new ConcurrentHashMap<>();
     private final AtomicLong generation = new AtomicLong();
     private volatile String token;
 
@@ -88,6 +93,26 @@ final class Connections {
         if (hasDistrusted && kind != Call.Kind.KEEPALIVE) {
             generation.incrementAndGet();
         }
+    }
+
+    /**
+     * Finds out whether a node neither accepts nor refuses a TCP connection. It makes one of its own, because an
+     * HttpClient does not tell that from a slow handshake.
+     */
+    CompletableFuture<Boolean> isOff(Node node) {
+        if (Proxy.of(URI.create(node.url()), settings.environment()).isPresent()) {
+            return CompletableFuture.completedFuture(false);
+        }
+        CompletableFuture<Boolean> check = dials.computeIfAbsent(node, key -> threads.start(() -> {
+            try {
+                dial(node.uri(""), FIRST_DIAL_MS);
+                return false;
+            } catch (SocketTimeoutException e) {
+                return true;
+            }
+        }));
+        check.whenComplete((isOff, error) -> dials.remove(node, check));
+        return check.exceptionally(error -> false);
     }
 
     void rereadToken() {
@@ -187,11 +212,17 @@ final class Connections {
         if (!lookups.isKnown(url.getHost())) {
             return false;
         }
-        try (var socket = new Socket(java.net.Proxy.NO_PROXY)) {
-            socket.connect(new InetSocketAddress(lookups.usable(url.getHost()), Proxy.port(url)), DIRECT_MS);
+        try {
+            dial(url, DIRECT_MS);
             return true;
         } catch (IOException e) {
             return false;
+        }
+    }
+
+    private void dial(URI url, int timeoutMs) throws IOException, InterruptedException {
+        try (var socket = new Socket(java.net.Proxy.NO_PROXY)) {
+            socket.connect(new InetSocketAddress(lookups.usable(url.getHost()), Proxy.port(url)), timeoutMs);
         }
     }
 

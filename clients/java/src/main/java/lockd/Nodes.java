@@ -104,6 +104,11 @@ final class Nodes {
                 .thenComparing(node -> Math.max(failedAt(node), forgotten))).orElseThrow();
     }
 
+    /** Until then, the client cannot know which addresses belong to machines that are off, or gone. */
+    boolean hasServed() {
+        return servedAt != 0;
+    }
+
     void noteAnswer() {
         servedAt = Clock.now();
     }
