@@ -162,6 +162,12 @@ func TestOldMembersStopAfterARecovery(t *testing.T) {
 	c.StartAll()
 	thawed := time.Now()
 	newTool(t, c).run(0, "thaw")
+	for _, n := range c.Nodes { // why reads the status of any node, and that is the node's own view
+		c.Await(time.Minute, n.Name+" knows of the thaw", func() bool {
+			s, err := n.Status()
+			return err == nil && (s.Thawing || !s.Frozen)
+		})
+	}
 	if out, _ := newTool(t, c).run(0, "why", "x"); strings.Contains(out, "lockctl thaw") {
 		t.Errorf("after the thaw, why says %s", out)
 	}
