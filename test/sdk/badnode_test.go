@@ -66,8 +66,12 @@ func TestOneBadNodeCostsNothing(t *testing.T) {
 func preferringFirst(cfg client.Config) (*client.Client, error) {
 	for {
 		c, err := client.New(cfg)
-		if err != nil || reflect.ValueOf(c).Elem().FieldByName("nodes").Elem().FieldByName("preferred").Int() == 0 {
-			return c, err
+		if err != nil {
+			return nil, err
+		}
+		nodes := reflect.ValueOf(c).Elem().FieldByName("nodes").Elem()
+		if nodes.FieldByName("own").Pointer() == nodes.FieldByName("given").Index(0).Pointer() {
+			return c, nil
 		}
 	}
 }
