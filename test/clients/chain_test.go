@@ -65,7 +65,8 @@ func trustsIntermediateCA(x *trial) {
 	root := x.issueCA("root", nil)
 	intermediate := x.issueCA("intermediate", root)
 	certificate := x.issue(&x509.Certificate{
-		Subject: pkix.Name{CommonName: "node"}, DNSNames: []string{"locks"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
+		Subject: pkix.Name{CommonName: "node"}, DNSNames: []string{"locks"},
+		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
 	}, intermediate)
 	certificate.Certificate = certificate.Certificate[:2] // nodes do not send the root
 	node, ca := x.Followers()[0], pemOf(intermediate)

@@ -277,7 +277,8 @@ func TestThePageWorksWithTLSAndCredentials(t *testing.T) {
 		return cmd
 	}
 	if got, err := shell(examples[i].Text).Output(); err != nil || !isShown(got, examples[i+1]) {
-		t.Fatalf("line %d prints (error: %v)\n%s\nand the page shows\n%s", examples[i].Line, err, got, examples[i+1].Text)
+		t.Fatalf("line %d prints (error: %v)\n%s\nand the page shows\n%s",
+			examples[i].Line, err, got, examples[i+1].Text)
 	}
 	for _, p := range pagePrograms(t) {
 		script := "{\n" + examples[i].Text + `} >/dev/null

@@ -278,5 +278,7 @@ func (f *fleet) crowd(n *real.Node) {
 		}
 		f.t.Cleanup(func() { _ = conn.Close() })
 	}
-	real.Await(f.t, patience, "all are connected", func() bool { return sum(f.t, "lockd_http_connections", n) >= count })
+	real.Await(f.t, patience, "all are connected", func() bool {
+		return sum(f.t, "lockd_http_connections", n) >= count
+	})
 }

@@ -69,7 +69,8 @@ func TestTheRecipesWorkWhenANodeFailsDuringAPlay(t *testing.T) {
 			shellCheck("judge migration play "+playbook, "green migrate free succeeded=true failures=0"))
 		if real.Long() {
 			steps = slices.Concat(steps,
-				shellCheck("FAIL=migrate judge migration play "+playbook, "red migrate free succeeded=false failures=1"))
+				shellCheck("FAIL=migrate judge migration play "+playbook,
+					"red migrate free succeeded=false failures=1"))
 		}
 	}
 	runSteps(t, cluster, steps)
