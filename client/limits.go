@@ -67,8 +67,8 @@ const (
 	// probeInterval is how long a node has to show that it is alive before the client
 	// asks another one, too.
 	probeInterval = 200 * time.Millisecond
-	// maxPatience bounds how long a keepalive or a waiting acquire gives it instead: see bePatient. With only
-	// hurryTime left, they have no patience.
+	// maxPatience bounds how long a keepalive or a waiting acquire gives it instead: see bePatient. They keep
+	// hurryTime for the other nodes.
 	maxPatience = 3 * time.Second
 	hurryTime   = 3 * time.Second
 	// decisionTimeout is added for a command that cannot be repeated: a node may need

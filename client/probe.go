@@ -25,7 +25,7 @@ func (r *call) bePatient() {
 	if r.leaseLeft != nil {
 		left = r.leaseLeft()
 	}
-	r.patientUntil = time.Now().Add(min((left-hurryTime)/2, maxPatience))
+	r.patientUntil = time.Now().Add(min(left-hurryTime, maxPatience))
 }
 
 func (r *call) spareTime() time.Duration { return time.Until(r.patientUntil) }

@@ -77,7 +77,7 @@ func (f *fake) clientWithDelays(ttl time.Duration, delays map[string]time.Durati
 	}).preferNode(0), dials
 }
 
-var busyNodes = map[string]time.Duration{"n2:80": time.Second, "n3:80": time.Second}
+var busyNodes = map[string]time.Duration{"n2:80": 2500 * time.Millisecond, "n3:80": 2500 * time.Millisecond}
 
 // silence makes the first node hang.
 func (f *fake) silence() {
