@@ -11,6 +11,7 @@ import (
 
 	"lockd/api"
 	"lockd/client/internal/wire"
+	"lockd/internal/chans"
 	"lockd/internal/joblease"
 	"lockd/internal/patience"
 )
@@ -277,13 +278,22 @@ func (s *session) leaseLeft() time.Duration {
 	return s.leaseEnd - s.c.now()
 }
 
-// expiryLoop ends the session when its lease is over, or when it is idle.
+// expiryLoop ends the session when its lease is over, or when it is idle. Its ticks are a large part of what an idle
+// holder costs, so they allocate nothing.
 func (s *session) expiryLoop() {
 	defer s.c.process.removeSession(s)
-	for s.isAlive() && sleep(s.ctx, min(s.lifeLeft(), s.tick())) == nil {
+	for timer := time.NewTimer(0); chans.Await(s.ctx, timer.C); {
 		s.mu.Lock()
 		s.noteAwake()
+		left := s.leaseEnd - s.lastAwake
 		s.mu.Unlock()
+		if left <= 0 {
+			if !s.isAlive() {
+				return
+			}
+			left = s.lifeLeft() // a job that has ended has the margin, too
+		}
+		timer.Reset(min(left, s.tick()))
 		if s.c.learner == nil { // otherwise the keepalives are what keeps the addresses up to date
 			s.closeIfIdle(min(s.ttl, maxSessionIdle))
 		}

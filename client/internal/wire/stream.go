@@ -137,7 +137,7 @@ func refusesStreams(response *http.Response) bool {
 // openStream opens a stream and tries it out: some proxies accept a WebSocket and deliver its
 // messages late or never.
 func (t *Transport) openStream(ctx context.Context, node string) (*stream, error) {
-	token, began := t.readToken(), time.Now()
+	token, began := t.recentToken(), time.Now()
 	options := &websocket.DialOptions{HTTPClient: t.httpClient(node, false), HTTPHeader: t.header(token)}
 	conn, response, err := websocket.Dial(ctx, httpURL(node)+"/v1/stream", options)
 	if err != nil {
@@ -198,6 +198,9 @@ type stream struct {
 	lastUsed time.Time
 	// lastHeard is when the last message or pong came.
 	lastHeard time.Time
+	// heartbeat wakes heartbeatLoop. While isResting is set, the next request must bring it forward.
+	heartbeat *time.Timer
+	isResting bool
 }
 
 // newStream returns a stream that ends with ctx.
@@ -205,7 +208,7 @@ func newStream(ctx context.Context, conn *websocket.Conn, greeting *Response, on
 	s := &stream{
 		conn: conn, greeting: greeting, opened: time.Now(), onLoss: onLoss, leader: greeting.Leader,
 		enqueued: make(chan struct{}, 1), pending: make(map[uint64]chan *Response),
-		lastUsed: time.Now(), lastHeard: time.Now(),
+		lastUsed: time.Now(), lastHeard: time.Now(), heartbeat: time.NewTimer(heartbeatTick),
 	}
 	s.ctx, s.cancel = context.WithCancelCause(ctx)
 	s.route.probe = func(ctx context.Context) (*Response, error) {
@@ -337,6 +340,10 @@ func (s *stream) enqueue(r *Request) (uint64, <-chan *Response, error) {
 	if s.ctx.Err() != nil {
 		return 0, nil, context.Cause(s.ctx)
 	}
+	if s.isResting {
+		s.isResting = false
+		s.heartbeat.Reset(heartbeatTick)
+	}
 	s.lastID++
 	answers := make(chan *Response, 2) // a 202 and the outcome
 	s.pending[s.lastID] = answers
@@ -464,11 +471,16 @@ func (s *stream) readMessage(ctx context.Context, buffer *readBuffer) error {
 // heartbeatLoop closes the stream when the node stops responding, or after idleTimeout without
 // requests.
 func (s *stream) heartbeatLoop() {
-	for tick := time.Tick(heartbeatTick); chans.Await(s.ctx, tick); {
+	for chans.Await(s.ctx, s.heartbeat.C) {
 		s.mu.Lock()
-		idle := len(s.pending) == 0 && time.Since(s.lastUsed) > idleTimeout
-		quiet := time.Since(s.lastHeard)
-		silent := quiet > restTimeout || quiet > silenceTimeout && len(s.pending) > 0
+		s.isResting = len(s.pending) == 0
+		unused, quiet, pause := time.Since(s.lastUsed), time.Since(s.lastHeard), heartbeatTick
+		idle := s.isResting && unused > idleTimeout
+		silent := quiet > restTimeout || quiet > silenceTimeout && !s.isResting
+		if s.isResting {
+			pause = max(pause, min(restTimeout-quiet, idleTimeout-unused))
+		}
+		s.heartbeat.Reset(pause)
 		s.mu.Unlock()
 		if idle {
 			s.fail(errIdle)

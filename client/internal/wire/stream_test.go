@@ -290,17 +290,20 @@ func TestAStreamIsPingedEachSecondOnlyWhileARequestIsPending(t *testing.T) {
 		heard := time.Now().Add(-silence)
 		s.mu.Lock()
 		s.lastHeard = heard
+		if len(s.pending) == 0 {
+			s.heartbeat.Reset(0) // it was set for the true time
+		}
 		s.mu.Unlock()
 		time.Sleep(3 * heartbeatTick)
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		return s.lastHeard != heard
 	}
+	if !isPingedAfter(restTimeout - heartbeatTick) {
+		t.Error("a stream at rest was never pinged")
+	}
 	if isPingedAfter(silenceTimeout) {
 		t.Error("a stream at rest was pinged early")
-	}
-	if !isPingedAfter(restTimeout) {
-		t.Error("a stream at rest was never pinged")
 	}
 	if _, _, err := s.enqueue(&Request{Method: http.MethodPost, Path: "/v1/keys/acquire"}); err != nil {
 		t.Fatal(err)

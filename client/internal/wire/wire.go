@@ -57,8 +57,8 @@ const (
 	// writeTimeout bounds the sending of one message.
 	writeTimeout = 5 * time.Second
 	// A stream that was silent for silenceTimeout is pinged, and given up if no
-	// answer comes within pongTimeout. It is looked at once in each heartbeatTick.
-	// Together they let a hanging node delay a request by 3.5 s at most.
+	// answer comes within pongTimeout. While a request is pending, it is looked at once in each
+	// heartbeatTick. Together they let a hanging node delay a request by 3.5 s at most.
 	heartbeatTick  = 500 * time.Millisecond
 	silenceTimeout = time.Second
 	pongTimeout    = 2 * time.Second
