@@ -163,6 +163,21 @@ func TestOneClientHasOnlySoManyReadsAndKeepalivesInProgress(t *testing.T) {
 	})
 }
 
+func TestAFleetOfOneUserHasAllItsKeepalivesInProgressAtOnce(t *testing.T) {
+	var keepalives atomic.Int32
+	wrap := func(n *cluster.Node) httpapi.Node { return slowReadNode{n, nil, &keepalives} }
+	withWrappedNode(t, wrap, func(t *testing.T, h *harness) {
+		k := h.serve().openStream()
+		defer k.conn.CloseNow()
+		for id := 1; id <= 1000; id++ {
+			k.send(fmt.Sprintf(`[{"id":%d,"path":"/v1/sessions/s1-0000000000000001/keepalive"}]`, id))
+		}
+		if synctest.Wait(); keepalives.Load() != 1000 {
+			t.Errorf("%d of 1000 keepalives wait for the leader", keepalives.Load())
+		}
+	})
+}
+
 // queueNode notes whose turn each command waits for.
 type queueNode struct {
 	*cluster.Node

@@ -66,11 +66,16 @@ const (
 	// with a ttl. One client has half of it: 1000 requests with a ttl of 1 s, or 30 000 with 30 s.
 	maxRenewals = 360_000
 
-	// maxCalls limits the reads other than lists that run at the same time, and apart from them the
-	// keepalives. maxClientCalls limits those of one client. A call waits for callWait at most.
+	// maxCalls limits the reads other than lists that run at the same time. maxClientCalls limits those of one
+	// client. A read or a keepalive waits for callWait at most.
 	maxCalls       = 1 << 16
 	maxClientCalls = 128
 	callWait       = 2 * time.Second
+	// maxKeptSessions limits the sessions whose keepalives are in progress, and maxClientKeptSessions those of one
+	// client. A keepalive mostly waits for the leader. So a low limit would let a slow leader or a long link cap
+	// the rate at which a fleet can renew its sessions.
+	maxKeptSessions       = 1 << 21
+	maxClientKeptSessions = 4096
 	// maxLists limits the lists that run at the same time, and apart from them the reports and the
 	// checks of API tokens. maxClientLists limits those of one client.
 	maxLists       = 128
@@ -169,9 +174,8 @@ func New(config Config) (*Limits, error) {
 				"send a longer ttl, or open one session for all of them"),
 		Reads: &Limit{units: limiter.New(maxCalls, maxClientCalls), wait: callWait, refusal: tooManyReads},
 		Keepalives: &Limit{
-			units: limiter.New(maxCalls, maxClientCalls), wait: callWait,
-			refusal: "this client has too many pending keepalives; " +
-				"send many ids in one POST /v1/sessions/keepalive",
+			units: limiter.New(maxKeptSessions, maxClientKeptSessions), wait: callWait,
+			refusal: "this client has too many pending keepalives; spread them over the TTL",
 		},
 		TokenChecks: &Limit{
 			units: limiter.New(maxLists, maxClientLists), wait: listWait, behindProxies: true, refusal: tooManyChecks,

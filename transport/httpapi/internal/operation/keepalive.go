@@ -11,9 +11,6 @@ import (
 	"lockd/transport/httpapi/internal/problem"
 )
 
-// A keepalive counts once more against its limit for every idsPerCall sessions.
-const idsPerCall = 32
-
 // Keepalive renews sessions.
 type Keepalive struct {
 	IDs []gate.SessionID
@@ -25,7 +22,7 @@ type Keepalive struct {
 
 // keepAlive renews the sessions. It returns their leases with the response.
 func (e *Executor) keepAlive(ctx context.Context, who *admission.Client, k *Keepalive) (Response, []cluster.Lease) {
-	permit, p := e.limits.Keepalives.Acquire(ctx, who, 1+len(k.IDs)/idsPerCall)
+	permit, p := e.limits.Keepalives.Acquire(ctx, who, max(1, len(k.IDs)))
 	if p != nil {
 		return Refusal(p), nil
 	}
