@@ -25,7 +25,9 @@ type connections struct {
 	// turns are taken after each read and before each write, because net/http, TLS and WebSockets compute
 	// for a client before any handler knows of it.
 	turns *turns.Turns
-	began time.Time
+	// handshakes delays the first input of each connection, which begins its TLS handshake.
+	handshakes *turns.Line
+	began      time.Time
 
 	mu        sync.Mutex
 	open      map[*clientConn]struct{}
@@ -37,7 +39,7 @@ type connections struct {
 
 func newConnections(limit, bufferBytes int, report func(account string)) *connections {
 	return &connections{
-		limit: limit, report: report, turns: turns.New(), began: time.Now(),
+		limit: limit, report: report, turns: turns.New(), handshakes: turns.NewLine(), began: time.Now(),
 		open: make(map[*clientConn]struct{}), clients: make(map[string]int),
 		holders: holders{limit: limit, accounts: make(map[*clientConn]string), counts: make(map[string]int)},
 		buffers: buffers{limit: bufferBytes, large: make(map[*clientConn]largeBuffer)},
@@ -195,6 +197,8 @@ type clientConn struct {
 	// received counts the bytes since the connection was last idle. Only Read uses readCharge: see chargeRead.
 	received   atomic.Int64
 	readCharge int
+	// hasInput says that Read has returned input. Only Read uses it.
+	hasInput bool
 
 	// isHolder says that the connection is in all.holders. It may stay there until holdsUntil.
 	isHolder   atomic.Bool
@@ -217,6 +221,10 @@ func (c *clientConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if n > 0 {
 		c.received.Add(int64(n))
+		if !c.hasInput {
+			c.hasInput = true
+			c.all.handshakes.Wait(c.account)
+		}
 		c.all.turns.Yield(c.account)
 	}
 	return n, err
