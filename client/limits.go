@@ -67,10 +67,11 @@ const (
 	// probeInterval is how long a node has to show that it is alive before the client
 	// asks another one, too.
 	probeInterval = 200 * time.Millisecond
-	// maxPatience bounds how long a keepalive or a waiting acquire gives it instead: see bePatient. They keep
-	// hurryTime for the other nodes.
-	maxPatience = 3 * time.Second
-	hurryTime   = 3 * time.Second
+	// maxPatience bounds how long a keepalive or a waiting acquire gives it instead: see bePatient. With only
+	// hurryTime left, they have no patience. maxHandshakePatience applies once a node has accepted the connection.
+	maxPatience          = 3 * time.Second
+	maxHandshakePatience = 4500 * time.Millisecond
+	hurryTime            = 3 * time.Second
 	// decisionTimeout is added for a command that cannot be repeated: a node may need
 	// that long to learn its outcome.
 	decisionTimeout = 15 * time.Second

@@ -25,10 +25,32 @@ func (r *call) bePatient() {
 	if r.leaseLeft != nil {
 		left = r.leaseLeft()
 	}
-	r.patientUntil = time.Now().Add(min(left-hurryTime, maxPatience))
+	now := time.Now()
+	r.patientUntil, r.handshakeUntil = now.Add(min((left-hurryTime)/2, maxPatience)), now
+	if left > hurryTime {
+		r.handshakeUntil = now.Add(min(left-hurryTime/2, maxHandshakePatience))
+	}
 }
 
 func (r *call) spareTime() time.Duration { return time.Until(r.patientUntil) }
+
+// handshakeTime returns how much longer r waits for a node that has accepted its connection. Such a node is more
+// likely busy than hung, because another one has just failed. A single address may be a load balancer, though,
+// which leads to that same node.
+func (c *Client) handshakeTime(r *call) time.Duration {
+	if c.nodes.count() == 1 {
+		return r.spareTime()
+	}
+	return time.Until(r.handshakeUntil)
+}
+
+// isPatient reports whether r should make no further connection while it waits for at.
+func (c *Client) isPatient(r *call, at *node) bool {
+	if r.spareTime() > 0 {
+		return true
+	}
+	return c.handshakeTime(r) > 0 && c.wire.AwaitsHandshake(at.route)
+}
 
 // aliveNode returns a node that answers at the moment. It asks the best one first, and
 // another one whenever one fails or probeInterval is over, so that a node that hangs costs
@@ -56,7 +78,7 @@ func (c *Client) aliveNode(ctx context.Context, first *node, request *call, fail
 			last := request.lastProbe.Add(time.Duration(len(asked)-1) * probeInterval) // one node after the other
 			go func() { results <- c.probeRepeatedly(ctx, at, last) }()
 		} else {
-			go func() { results <- c.probe(ctx, at, request.Urgent, request.spareTime()) }()
+			go func() { results <- c.probe(ctx, at, request.Urgent, c.handshakeTime(request)) }()
 		}
 	}
 	askNext := func() bool {
@@ -75,7 +97,7 @@ func (c *Client) aliveNode(ctx context.Context, first *node, request *call, fail
 	for {
 		select {
 		case <-ticker.C:
-			if leaderless == nil && request.spareTime() > 0 {
+			if leaderless == nil && c.isPatient(request, first) {
 				if connected := c.nodes.anyAlive(asked); connected != nil {
 					ask(connected)
 				}

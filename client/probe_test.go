@@ -77,7 +77,7 @@ func (f *fake) clientWithDelays(ttl time.Duration, delays map[string]time.Durati
 	}).preferNode(0), dials
 }
 
-var busyNodes = map[string]time.Duration{"n2:80": 2500 * time.Millisecond, "n3:80": 2500 * time.Millisecond}
+var busyNodes = map[string]time.Duration{"n2:80": time.Second, "n3:80": time.Second}
 
 // silence makes the first node hang.
 func (f *fake) silence() {
@@ -109,6 +109,52 @@ func TestAHolderMakesOneConnectionToBusyNodes(t *testing.T) {
 			row.fail(f)
 			if time.Sleep(row.ttl); g.Err() != nil || dials.Load() != 1 {
 				t.Errorf("%s: %d connections, and the error %v", row.name, dials.Load(), g.Err())
+			}
+		})
+	}
+}
+
+func TestAHolderWaitsLongerForAHandshakeThanForAConnection(t *testing.T) {
+	for _, row := range []struct {
+		name              string
+		dial, handshake   time.Duration // at the second node
+		node              int           // which gets the next keepalive
+		earliest, timeout time.Duration // after the first node has failed
+	}{
+		{"busy", 0, 4 * time.Second, 1, 4 * time.Second, 4500 * time.Millisecond},
+		{"hung", 0, time.Hour, 2, 4500 * time.Millisecond, 5 * time.Second},
+		{"off", time.Hour, 0, 2, 1500 * time.Millisecond, 2 * time.Second},
+	} {
+		testenv.Bubble(t, func(t *testing.T) {
+			f := newFake(t)
+			c := f.client(newBubbleClock().Now, func(cfg *Config) {
+				cfg.PlainHTTP = false
+				cfg.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
+					if addr == "n2:80" && sleep(ctx, row.dial) != nil {
+						return nil, ctx.Err()
+					}
+					return f.dial(ctx, network, addr)
+				}
+			}).preferNode(0)
+			defer f.stop(c)
+			failedAt, handshake := time.Now().Add(DefaultTTL/3+firstTimeout), make(chan struct{})
+			defer time.AfterFunc(time.Until(failedAt)+row.handshake, func() { close(handshake) }).Stop()
+			f.react(func(r *request) (re reaction) {
+				if r.is("/v1/stream") {
+					re.problem = api.CodeNotFound
+				}
+				if r.node == 1 {
+					re.hang = handshake
+				} else if r.node == 0 && r.is(keepalivePath) {
+					re.hang = make(chan struct{})
+				}
+				return re
+			})
+			g := mustLock(t, c, "a")
+			time.Sleep(DefaultTTL - time.Second)
+			next := f.seen(keepalivePath)[1]
+			if after := next.at.Sub(failedAt); next.node != row.node || after < row.earliest || after >= row.timeout {
+				t.Errorf("%s: node %d got the keepalive after %v; the guard: %v", row.name, next.node, after, g.Err())
 			}
 		})
 	}

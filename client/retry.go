@@ -40,9 +40,9 @@ type call struct {
 	overdue time.Time
 	// lastProbe is when the keepalive of a job tries new connections once more: see probeRepeatedly. It may be zero.
 	lastProbe time.Time
-	// leaseLeft is set for a keepalive that can be patient, and patientUntil by bePatient.
-	leaseLeft    func() time.Duration
-	patientUntil time.Time
+	// leaseLeft is set for a keepalive that can be patient, and the two times by bePatient.
+	leaseLeft                    func() time.Duration
+	patientUntil, handshakeUntil time.Time
 	// sent is set before each attempt, by the clock of the client, unless inSession is set.
 	sent time.Duration
 }

@@ -20,7 +20,7 @@ import (
 	"lockd/internal/chans"
 )
 
-// streamSlot holds the stream to one node. Transport.mu guards it.
+// streamSlot holds the stream to one node. Transport.mu guards it, except for isDialing.
 type streamSlot struct {
 	// stream is the last one that was opened, or nil.
 	stream *stream
@@ -30,6 +30,8 @@ type streamSlot struct {
 	patience time.Time
 	// httpUntil is set when streams do not work.
 	httpUntil time.Time
+	// isDialing says that the present attempt waits for a TCP connection.
+	isDialing atomic.Bool
 }
 
 // errSilent says that the node did not answer a ping.
@@ -107,9 +109,14 @@ func (slot *streamSlot) usable() *stream {
 
 // open opens a stream to the node, and ends the attempt in its slot.
 func (t *Transport) open(node string, slot *streamSlot) {
+	if t.config.BeforeStream != nil {
+		t.config.BeforeStream()
+	}
 	ctx, cancel := context.WithTimeout(t.ctx, streamOpenTimeout)
 	defer cancel()
-	s, err := t.openStream(ctx, node)
+	slot.isDialing.Store(true)
+	s, err := t.openStream(OnConnect(ctx, func() { slot.isDialing.Store(false) }), node)
+	slot.isDialing.Store(false)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	slot.stream = s
@@ -118,6 +125,15 @@ func (t *Transport) open(node string, slot *streamSlot) {
 	}
 	close(slot.opened)
 	slot.opened = nil
+}
+
+// AwaitsHandshake reports whether a stream to the node is being opened, and waits for CPU time here or there
+// rather than for a TCP connection.
+func (t *Transport) AwaitsHandshake(node string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	slot := t.streams[node]
+	return slot != nil && slot.opened != nil && !slot.isDialing.Load()
 }
 
 // errNoStream says that the node, or a proxy before it, answers but does not support
