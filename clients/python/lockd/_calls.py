@@ -6,7 +6,7 @@ import asyncio
 import random
 import ssl
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from operator import itemgetter
 from typing import Any, Callable, Coroutine, NamedTuple, TypeVar, Union
 
@@ -63,6 +63,7 @@ class Call:
     patience: float = ATTEMPT
     on_queued: Callable[[], None] = lambda: None
     failures: int = 0
+    overloaded: set[str] = field(default_factory=set)  # the nodes that this call skips, although they have not failed
 
 
 @dataclass
@@ -145,11 +146,12 @@ class Caller:
                 if outcome.status != 202:
                     return Answer(outcome.body, sent)
                 failures.clear()
+                call.overloaded.clear()
                 await self._pause_polling(call.limit, sent)
                 continue
+            call.failures += 1
             if isinstance(outcome, Moved):
                 continue
-            call.failures += 1
             is_denied = isinstance(outcome, Refused) and outcome.code == "unauthenticated"
             if not is_denied or headers == self.cluster.headers(max_age=0):  # else the token was rotated
                 failures[address] = outcome
@@ -274,6 +276,9 @@ class Caller:
         return address, sent, headers, outcome
 
     def _pick(self, call: Call) -> str:
+        if call.overloaded and (other := self.choice.pick_except(call.overloaded)):
+            return other
+        call.overloaded.clear()
         if not call.is_keepalive:
             return self.choice.pick()
         reserve = self.pool.reserve
@@ -345,7 +350,9 @@ class Caller:
         denied = sum(isinstance(f, Refused) and f.code == "unauthenticated" for f in failures.values())
         if 2 * denied > (len(self.cluster.voters) or nodes):
             raise error
-        if not is_out_of_files(error):
+        if isinstance(error, Refused) and error.code == "overloaded":
+            call.overloaded.add(address)  # a flood of its own requests must not drive the client from a good node
+        elif not is_out_of_files(error):
             self.choice.note_failure(address)
             if not isinstance(error, Refused):
                 close_idle(self.pool)  # a restart or a new route has cut those connections, too

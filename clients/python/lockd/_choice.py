@@ -40,6 +40,11 @@ class Choice:
         usable = cluster.given if own in cluster.given else cluster.addresses
         return self.leader if self.leader in usable and self.is_busy() and not self.is_avoided(self.leader) else own
 
+    def pick_except(self, skipped: set[str]) -> str:
+        """Returns "" if every other node has failed."""
+        others = (address for address in self._cluster.addresses if address not in skipped)
+        return min((address for address in others if not self.is_avoided(address)), key=self._place, default="")
+
     def _place(self, address: str) -> tuple[float, bool, bool, float]:
         """Voters come first, because the other addresses may be those of machines that are gone."""
         failed_at = max(self._failed_at[address], self.served_at - AVOID)  # older failures are forgotten

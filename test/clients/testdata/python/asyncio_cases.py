@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import resource
 import sys
 import threading
 import time
+import urllib.request
 import warnings
 
 import lockd
@@ -262,6 +264,29 @@ async def test_a_cancelled_task_is_neither_a_success_nor_a_failure() -> None:
     await work_under(client, "x", [])
     await (await client.lock("x")).fail("no space")
     assert {"succeeded_at", "failures"} <= set(ask("/v1/resources")["resources"][0])
+
+
+async def test_a_full_queue_does_not_drive_the_client_from_its_node() -> None:
+    def count(series: str) -> int:
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url + "/metrics") as response:
+            return sum(int(line.split()[-1]) for line in response.read().decode().splitlines() if series in line)
+
+    async def await_refusals() -> None:
+        before = count(refusals)
+        await asyncio.to_thread(eventually, lambda: count(refusals) > before + 200)
+
+    url, refusals = os.environ["NODE_URL"], 'lockd_refusals_total{code="overloaded"}'
+    client = lockd.AsyncClient([url, url.replace("127.0.0.1", "localhost")], ttl=TTL)
+    async with client.lock("x"):
+        tasks = [asyncio.create_task(work_under(client, "x", [])) for _ in range(1020)]
+        await until("x", 1, 1000)
+        await await_refusals()
+        streams = count('/v1/stream",status=')
+        await await_refusals()
+        assert count('/v1/stream",status=') == streams and count("lockd_http_streams 1") == 1
+        for task in tasks:
+            task.cancel()
+        await asyncio.wait(tasks)
 
 
 run(globals())
