@@ -13,7 +13,6 @@ import (
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/cmdline"
 	"lockd/cmd/lockctl/internal/exit"
-	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
 
@@ -82,10 +81,7 @@ func (a *app) shortHistory(ctx context.Context, r *request) error {
 		return err
 	}
 	defer a.hintKinds(ctx, r, kindOf(r.Context))()
-	name := api.Name{Ref: r.args[0]}
-	if kindOf(r.Context) == locks.Key {
-		name = api.Name{Key: r.args[0]}
-	}
+	name := kindOf(r.Context).Name(r.args[0])
 	got, err := r.cluster.History(ctx, name, readOptions(r.Context)...)
 	if err != nil {
 		return err

@@ -11,7 +11,6 @@ import (
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
-	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
 
@@ -49,9 +48,7 @@ func (a *app) promote(ctx context.Context, r *request) error {
 	if ask.Request == 0 {
 		return exit.Usagef("%s: add --request N%s", r.Command.HelpName, choices)
 	}
-	if ask.Ref = n.Name; n.Kind == locks.Key {
-		ask.Name = api.Name{Key: n.Name}
-	}
+	ask.Name = n.Kind.Name(n.Name)
 	got, err := r.cluster.Promote(ctx, ask)
 	switch {
 	case errors.Is(err, client.ErrNotHeld):
