@@ -1,2 +1,2 @@
-// Package placement simulates how docs/SCALING.md places names in many clusters. No client does that yet.
+// Package placement simulates how DESIGN.md places names in many clusters. No client does that yet.
 package placement
