@@ -227,6 +227,8 @@ func (g *sdkClient) acquireWithTTL(ctx context.Context) {
 	defer cancel()
 	err := g.acquireOnce(within, &op, wait)
 	op.Outcome, op.End = history.OK, history.Now()
+	// The client sends another copy when its poll is over, or when the node is silent for even longer.
+	op.Resent = err == nil && time.Duration(op.End-op.Start) >= sessionTTL/3
 	if err != nil {
 		// Even after a refusal, an earlier attempt may still be applied.
 		op.Outcome, op.End = history.Unknown, history.Never

@@ -97,7 +97,9 @@ type Op struct {
 	// private to an acquire of that run.
 	Run string `json:"run,omitempty"`
 	// Again is set if the client may have acquired a second time after it lost its session. See SeparateAcquires.
-	Again   bool   `json:"again,omitempty"`
+	Again bool `json:"again,omitempty"`
+	// Resent is set for a granted acquire without a seq, of which another copy may still be on its way (rule 12).
+	Resent  bool   `json:"resent,omitempty"`
 	Session string `json:"session,omitempty"`
 	Wants   []Want `json:"wants,omitempty"`
 	// Limit is that of an acquire. Zero means 1 for a key, and no limit for references. References with a limit

@@ -9,9 +9,9 @@ import (
 
 // SeparateAcquires gives each acquire of one run but the last a run of its own. It finds the runs with Again: a hold
 // with a smaller token than the last grant belongs to an earlier acquire, which was never answered and may have ended
-// at any time. SeparateAcquires does not change ops.
+// at any time. With Resent, a larger token belongs to a later acquire. SeparateAcquires does not change ops.
 func SeparateAcquires(ops []Op) []Op {
-	ops = splitRegrants(ops)
+	ops = splitRegrants(separateLateCopies(ops))
 	last := lastGrants(ops)
 	earlier := make(map[string]Op)
 	// seen has one token of each earlier acquire of a run. The tokens of one acquire are adjacent.
@@ -48,8 +48,45 @@ func SeparateAcquires(ops []Op) []Op {
 			op.Run = runOf(holdKey{op.Run, op.Wants[0].Name}, op.Wants[0].Token)
 		}
 	}
-	for _, run := range slices.Sorted(maps.Keys(earlier)) {
-		op := earlier[run]
+	return appendWithReleases(ops, earlier)
+}
+
+// separateLateCopies gives the holds that have followed the grant of an acquire with Resent a run of their own.
+func separateLateCopies(ops []Op) []Op {
+	resent, late := make(map[string]Op), make(map[string]Op)
+	for _, op := range ops {
+		if op.Resent {
+			resent[op.Run] = op
+		}
+	}
+	runOf := func(run string, token uint64) string {
+		op, found := resent[run]
+		if !found || slices.ContainsFunc(op.Wants, func(w Want) bool { return token <= w.Token }) {
+			return run
+		}
+		op = withoutAnswer(op, run+" late")
+		op.Session, op.TTL = "", 0 // it has a session of its own, which may end at any time
+		late[op.Run] = op
+		return op.Run
+	}
+	ops = slices.Clone(ops)
+	for i := range ops {
+		op := &ops[i]
+		op.Holders = slices.Clone(op.Holders)
+		for j, h := range op.Holders {
+			op.Holders[j].Run = runOf(h.Run, h.Token)
+		}
+		if op.Kind == Break {
+			op.Run = runOf(op.Run, op.Wants[0].Token)
+		}
+	}
+	return appendWithReleases(ops, late)
+}
+
+// appendWithReleases appends acquires without an answer, each with a release that may be applied at any time.
+func appendWithReleases(ops []Op, acquires map[string]Op) []Op {
+	for _, run := range slices.Sorted(maps.Keys(acquires)) {
+		op := acquires[run]
 		ops = append(ops, op)
 		op.Kind = Release
 		ops = append(ops, op)

@@ -125,3 +125,23 @@ func TestACallThatGetsNamesAnewHidesNoSecondHolder(t *testing.T) {
 		t.Errorf("x held a name in only %d histories", tried)
 	}
 }
+
+func TestALateCopyIsAcceptedOnlyIfTheAcquireWasResentAndItsHoldHasEnded(t *testing.T) {
+	granted := func(isResent bool) *script {
+		return new(script).private(a, "x", 1, func(op *Op) { op.Again, op.Resent = true, isResent })
+	}
+	takenAgain := func(s *script) []Op { return s.read(a, Holder{Run: "x", Token: 3}).breaks(a, "x", 3).ops }
+	if wrong := violations(takenAgain(granted(true).release(a, "x", 1))); len(wrong) > 0 {
+		t.Errorf("a late copy: %v", wrong)
+	}
+	for name, ops := range map[string][]Op{
+		"it was sent once":       takenAgain(granted(false).release(a, "x", 1)),
+		"the first hold remains": takenAgain(granted(true)),
+		"another run has it":     takenAgain(granted(true).release(a, "x", 1).acquire(a, "y", 2)),
+		"the old token returns":  granted(true).release(a, "x", 1).read(a, Holder{Run: "x", Token: 1}).ops,
+	} {
+		if wrong := violations(ops); len(wrong) == 0 {
+			t.Errorf("%s, and nothing is wrong", name)
+		}
+	}
+}
