@@ -18,7 +18,8 @@ import (
 // They do not use the client's own sessions and guards. They try again until a node has
 // answered or ctx is done. A command without session and seq is not sent again once it
 // may have been applied; the error is then ErrOutcomeUnknown. Acquires are always sent again,
-// because a run that holds a lock may acquire it once more (rule 3).
+// because a run that holds a lock may acquire it once more (rule 3). Without a seq, a copy at
+// a node that hangs can take the lock again after its release (rule 12).
 //
 // If a call takes a hold from a guard of this process, that guard has ended when the call returns. Before
 // a release, a downgrade or the close of a session, it ends even if the cluster then refuses the call.
