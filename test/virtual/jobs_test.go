@@ -5,6 +5,8 @@ import (
 	"crypto/tls"
 	"log/slog"
 	"net"
+	"slices"
+	"testing"
 	"time"
 	_ "unsafe" // for go:linkname
 
@@ -82,11 +84,50 @@ func (r *round) watchJob(j *job) {
 	for r.pause(monitorInterval) && !j.isStopped() {
 	}
 	r.mu.Lock()
-	outage := r.longestGap
+	outage := longestOutage(append(slices.Clip(r.successes), time.Now()))
 	r.mu.Unlock()
 	mayBeStopped := j.ttl == defaultTTL && r.sync > tolerableSync && outage > jobOutages[defaultTTL]
 	if j.isStopped() && !mayBeStopped {
 		r.violated("%v are healthy, and a job with a TTL of %v is stopped after an outage of %v",
 			r.healthy, j.ttl, outage)
+	}
+}
+
+// longestOutage returns the longest time between two successes. Two outages count as one if the cluster has served
+// for less than a job's renewal interval between them, because the job's keepalive may have missed that moment.
+func longestOutage(successes []time.Time) time.Duration {
+	const shortestOutage = 2500 * time.Millisecond // a command takes less on the slow disks of a round
+	var longest time.Duration
+	var began, ended time.Time
+	for i, at := range successes[1:] {
+		before := successes[i]
+		if at.Sub(before) >= shortestOutage {
+			if began.IsZero() || before.Sub(ended) >= joblease.RenewEvery(defaultTTL) {
+				began = before
+			}
+			before, ended = began, at
+		}
+		longest = max(longest, at.Sub(before))
+	}
+	return longest
+}
+
+func TestOnlyOutagesThatFollowEachOtherAtOnceCountAsOne(t *testing.T) {
+	for _, c := range []struct {
+		successesMS []int64
+		wantMS      int64
+	}{
+		{[]int64{0, 500, 7000, 7500}, 6500},
+		{[]int64{0, 4000, 4300, 10500}, 10500},
+		{[]int64{0, 4000, 4500, 5000, 10500}, 5500},
+		{[]int64{0, 7000, 9000, 11000}, 7000},
+	} {
+		var successes []time.Time
+		for _, ms := range c.successesMS {
+			successes = append(successes, time.UnixMilli(ms))
+		}
+		if got := longestOutage(successes).Milliseconds(); got != c.wantMS {
+			t.Errorf("successes at %v ms: an outage of %d ms, want %d", c.successesMS, got, c.wantMS)
+		}
 	}
 }

@@ -85,16 +85,16 @@ type round struct {
 	// served is when a command last succeeded, or the last fault began.
 	served  time.Time
 	longest time.Duration
-	// succeeded and longestGap are the same, but a fault does not begin them anew.
-	succeeded  time.Time
-	longestGap time.Duration
+	// successes has the start of the round, and the time of each command that has succeeded since.
+	successes []time.Time
 	// slowSyncs has the slowest fsync of each of the others whose disk is slow.
 	slowSyncs map[string]time.Duration
 }
 
 func emptyRound(w *world) *round {
 	return &round{
-		world: w, ended: make(chan struct{}), slowSyncs: make(map[string]time.Duration), succeeded: time.Now(),
+		world: w, ended: make(chan struct{}), slowSyncs: make(map[string]time.Duration),
+		successes: []time.Time{time.Now()},
 	}
 }
 
@@ -204,7 +204,7 @@ func (r *round) sendCommands(node int) {
 	for r.pause(500 * time.Millisecond) {
 		if r.serves(r.node(node), patience) {
 			r.mu.Lock()
-			r.served, r.succeeded = time.Now(), time.Now()
+			r.served, r.successes = time.Now(), append(r.successes, time.Now())
 			r.mu.Unlock()
 		}
 	}
@@ -214,7 +214,7 @@ func (r *round) watch() {
 	for r.pause(monitorInterval) {
 		r.mu.Lock()
 		waited, limit := time.Since(r.served), r.outageLimit()
-		r.longest, r.longestGap = max(r.longest, waited), max(r.longestGap, time.Since(r.succeeded))
+		r.longest = max(r.longest, waited)
 		r.mu.Unlock()
 		if waited > limit {
 			r.violated("%v are healthy, and no command has succeeded for %v", r.healthy, waited)
