@@ -257,10 +257,10 @@ bench-clients: build ## compare each client with the usual peer of its language;
 	cd bench/peers && ../../bin/peers/peers -peers etcd,zookeeper -workloads C1,C2,J1,J5 -clients 1,64,1024 \
 		-seconds 1.5 -java-warm-up 60s -title 'The speed of the clients' -markdown ../../docs/bench/clients.md $(PEERSFLAGS)
 
-bench-peers: build ## compare lockd with etcd, ZooKeeper and Redis; writes docs/bench (22 minutes)
+bench-peers: build ## compare lockd with etcd, ZooKeeper and Redis (22 minutes)
 	$(NEED_TOOLS) || echo "Without them, run: make bench-peers PEERSFLAGS='-peers etcd'"
 	$(BUILD_ETCD)
-	cd bench/peers && $(GO) run . -markdown ../../docs/bench/peers.md -svg ../../docs/bench/peers.svg $(PEERSFLAGS)
+	cd bench/peers && $(GO) run . $(PEERSFLAGS)
 
 bench-baseline: ## renew bench/check/baseline.txt
 	cd bench && $(GO) run ./check -update
