@@ -24,6 +24,7 @@ var Releases = []Release{
 	{"0.6.0", "244292937368ddd8684823a34d3d2147dcc46af7", 5},
 	{"0.6.1", "bc47041fea70252af5cfb0947cd9a37889221952", 5},
 	{"0.7.0", "08249b6b8e9289443ee097071cee81e5b61595d3", 5},
+	{"0.8.0", "2837d44c9b26bb2ab86687c04cbc962d95e608f2", 5},
 }
 
 // Source returns a temporary directory with the release's files. It skips the test if git lacks the commit.
