@@ -178,11 +178,20 @@ func findNode(list []*node, url string) int {
 	return slices.IndexFunc(list, func(at *node) bool { return at.url == url })
 }
 
-// noteRequest counts a request towards making the client busy.
-func (n *nodes) noteRequest() {
+// noteRequest counts a request towards making the client busy. It returns the time for noteResponse.
+func (n *nodes) noteRequest() (began time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.traffic.count(time.Now())
+	began = time.Now()
+	n.traffic.count(began)
+	return began
+}
+
+// noteResponse records that a request which noteRequest has counted was served or refused.
+func (n *nodes) noteResponse(began time.Time) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.traffic.countResponse(began, time.Now())
 }
 
 // pickFor is like pick, but prefers the leader for the commands and queries of a busy client. A learned leader

@@ -53,7 +53,7 @@ func (r *call) isCommand() bool { return r.Method != http.MethodGet && !r.Urgent
 // do sends r to one node after the other until one answers with success or with a
 // refusal that another attempt would not change. It ends early when ctx is done, when
 // the client is closed, and when r must not be repeated but may have been applied.
-func (c *Client) do(ctx context.Context, r *call) (*wire.Response, error) {
+func (c *Client) do(ctx context.Context, r *call) (response *wire.Response, err error) {
 	if c.ctx.Err() != nil {
 		return nil, ErrClosed
 	}
@@ -65,7 +65,12 @@ func (c *Client) do(ctx context.Context, r *call) (*wire.Response, error) {
 		c.warnIfBypassingTest()
 	}
 	if !r.Urgent && !r.attempted { // the latter is the next poll of a waiting acquire
-		c.nodes.noteRequest()
+		began := c.nodes.noteRequest()
+		defer func() {
+			if response != nil {
+				c.nodes.noteResponse(began)
+			}
+		}()
 	}
 	defer c.noteConnected()
 	if r.inSession {

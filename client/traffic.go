@@ -7,6 +7,9 @@ type traffic struct {
 	// requests counts those since the time since.
 	requests         int
 	since, busyUntil time.Time
+	// slow counts the slow requests in a row, and respondedAt is when the last counted response came.
+	slow        int
+	respondedAt time.Time
 }
 
 func (t *traffic) count(now time.Time) {
@@ -15,6 +18,26 @@ func (t *traffic) count(now time.Time) {
 	}
 	t.requests++
 	if t.requests >= busyRequests {
+		t.busyUntil = now.Add(busyTime)
+	}
+}
+
+// countResponse detects a caller that loops at a node too far away for busyRequests. It ignores requests that
+// overlap, because a failover or a batch of grants delays many at once.
+func (t *traffic) countResponse(began, now time.Time) {
+	if began.Before(t.respondedAt) {
+		return
+	}
+	switch {
+	case now.Sub(began) <= slowTime:
+		t.slow = 0
+	case began.Sub(t.respondedAt) >= slowPause:
+		t.slow = 1
+	default:
+		t.slow++
+	}
+	t.respondedAt = now
+	if t.slow >= slowRequests {
 		t.busyUntil = now.Add(busyTime)
 	}
 }

@@ -81,6 +81,7 @@ func usesLeaderWhileBusy(x *trial) {
 	}
 	leader := x.Leader()
 	for range 6 { // TypeScript and Java send up to three commands in each
+		x.idle(200 * time.Millisecond) // on a slow machine, a loop would make the client busy
 		cycle()
 	}
 	if got := requestsAt(leader, "/acquire"); got > 0 {
@@ -89,6 +90,52 @@ func usesLeaderWhileBusy(x *trial) {
 	x.Await(patience, "the busy client uses the leader", func() bool {
 		cycle()
 		return requestsAt(leader, "/acquire") > 10
+	})
+}
+
+// clientAt returns the lock step of a client whose own node is follower, and the link between the two. The client
+// also has the leader's URL, so it takes new clients until one picks the follower.
+func (d *driver) clientAt(follower, leader *real.Node) (lock step, link *real.Proxy) {
+	for tries := 0; requestsAt(follower, "/acquire") == 0; tries++ {
+		if tries == 30 {
+			d.x.Fatal("no client starts at the follower")
+		}
+		link = real.StartProxy(d.x.T, hostOf(follower))
+		lock = step{
+			Do: "lock", Client: fmt.Sprint(tries), Config: options{"addresses": []string{"http://" + link.Addr(), leader.URL}},
+			Options: options{"wait": 60}, // an old cluster refuses an endless wait, which takes further requests
+		}
+		d.do(lock).want("held .*")
+		d.do(step{Do: "release"}).want("released")
+	}
+	return lock, link
+}
+
+func leavesFarFollowerWhileLooping(x *trial) {
+	d, leader := x.console(), x.Leader()
+	lock, link := d.clientAt(x.Followers()[0], leader)
+	link.Delay(100*time.Millisecond, 0) // at most 20 requests in 4 s
+	// The driver gets all steps at once, so that it never waits for this process.
+	cycles := func(count int) {
+		for range count {
+			d.do(lock).do(step{Do: "release"})
+		}
+		for range count {
+			d.want("held .*")
+			d.want("released")
+		}
+	}
+	before := requestsAt(leader, "/acquire")
+	for range 4 {
+		x.idle(time.Second)
+		cycles(1)
+	}
+	if got := requestsAt(leader, "/acquire") - before; got > 0 {
+		x.Fatalf("%d occasional locks went to the leader", got)
+	}
+	x.Await(patience, "the looping client uses the leader", func() bool {
+		cycles(4)
+		return requestsAt(leader, "/acquire") > before+10
 	})
 }
 

@@ -57,6 +57,7 @@ var scenarios = []struct {
 	{name: "a crowd takes turns while leaders die", run: func(x *trial) { excludesUnderKills(x, 48) }},
 	{name: "repeats a command exactly once", run: repeatsOnce},
 	{name: "uses the leader only while it is busy", run: usesLeaderWhileBusy},
+	{name: "leaves a far follower only while it loops", run: leavesFarFollowerWhileLooping},
 	{name: "passes over bad nodes", run: passesBadNodes},
 	{name: "passes over a node that hangs behind a name for all", run: usesOneNameForAll},
 	{name: "obeys HTTP_PROXY", run: obeysProxyVariables},

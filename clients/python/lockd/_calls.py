@@ -135,12 +135,15 @@ class Caller:
     async def call(self, call: Call) -> Answer:
         """Sends a request to one node after the other, until it is granted or refused."""
         failures: dict[str, Exception] = {}
+        began = now()
         if not call.is_keepalive:
             self.choice.note_request()
         while True:
             address, sent, headers, outcome = await self._attempt(call)
             if isinstance(outcome, Response):
                 self._note_service(call, address, sent, outcome)
+                if outcome.status != 202 and not call.is_keepalive:
+                    self.choice.note_response(began)
                 if outcome.status >= 300:
                     raise Refused(outcome.body)
                 if outcome.status != 202:

@@ -12,6 +12,9 @@ AVOID = 10.0  # how long a node that has failed is asked only after the others
 BUSY_REQUESTS = 32  # that many within BUSY_WINDOW make a client busy for BUSY_TIME
 BUSY_WINDOW = 4.0
 BUSY_TIME = 10.0
+SLOW_REQUESTS = 5  # so do that many slow ones in a row; one lock takes up to four, with the close of an unused session
+SLOW_TIME = 0.1  # a request that takes longer is slow
+SLOW_PAUSE = 0.1  # requests are in a row if there is less time between them
 FIRST_DIAL = 0.5  # how long a new client waits for a TCP connection while other nodes are untried
 
 
@@ -23,8 +26,8 @@ class Choice:
         self._ranks: defaultdict[str, float] = defaultdict(SystemRandom().random)  # a program may seed `random`
         self._failed_at: defaultdict[str, float] = defaultdict(lambda: -math.inf)
         self._own = ""
-        self._requests = 0
-        self._counted_since = self._busy_until = -math.inf
+        self._requests = self._slow_requests = 0
+        self._counted_since = self._responded_at = self._busy_until = -math.inf
         self.served_at = -math.inf  # when any node last served
         self.leader = ""
 
@@ -62,6 +65,21 @@ class Choice:
             self._counted_since, self._requests = time, 0
         self._requests += 1
         if self._requests >= BUSY_REQUESTS:
+            self._busy_until = time + BUSY_TIME
+
+    def note_response(self, began: float) -> None:
+        """Detects a caller that loops at a node too far away for BUSY_REQUESTS."""
+        if began < self._responded_at:  # a failover or a batch of grants delays many requests at once
+            return
+        time = now()
+        if time - began <= SLOW_TIME:
+            self._slow_requests = 0
+        elif began - self._responded_at >= SLOW_PAUSE:
+            self._slow_requests = 1
+        else:
+            self._slow_requests += 1
+        self._responded_at = time
+        if self._slow_requests >= SLOW_REQUESTS:
             self._busy_until = time + BUSY_TIME
 
     def is_busy(self) -> bool:

@@ -8,6 +8,13 @@ const AVOID_MS = 10_000;
 const BUSY_REQUESTS = 32;
 const BUSY_WINDOW_MS = 4000;
 const BUSY_MS = 10_000;
+/**
+ * So do that many in a row that each take more than SLOW_MS, with less than SLOW_PAUSE_MS between them.
+ * One lock takes up to three requests.
+ */
+const SLOW_REQUESTS = 5;
+const SLOW_MS = 100;
+const SLOW_PAUSE_MS = 100;
 /** How long a new client waits for a TCP connection while other nodes are untried. */
 const FIRST_DIAL_MS = 500;
 
@@ -26,6 +33,8 @@ export class Choice {
   #own = "";
   #servedAt = 0;
   #recent = { since: -Infinity, requests: 0 };
+  #slowRequests = 0;
+  #respondedAt = -Infinity;
   #busyUntil = -Infinity;
 
   /** The given nodes, the learned ones, and lanes. */
@@ -76,6 +85,17 @@ export class Choice {
     if (time - this.#recent.since > BUSY_WINDOW_MS) this.#recent = { since: time, requests: 0 };
     this.#recent.requests++;
     if (this.#recent.requests >= BUSY_REQUESTS) this.#busyUntil = time + BUSY_MS;
+  }
+
+  /** Detects a caller that loops at a node too far away for BUSY_REQUESTS. began is by the clock `monotonic`. */
+  noteResponse(began: number): void {
+    if (began < this.#respondedAt) return; // a failover or a batch of grants delays many requests at once
+    const time = monotonic();
+    if (time - began <= SLOW_MS) this.#slowRequests = 0;
+    else if (began - this.#respondedAt >= SLOW_PAUSE_MS) this.#slowRequests = 1;
+    else this.#slowRequests++;
+    this.#respondedAt = time;
+    if (this.#slowRequests >= SLOW_REQUESTS) this.#busyUntil = time + BUSY_MS;
   }
 
   noteAnswer(): void {

@@ -215,10 +215,17 @@ export class Cluster {
     method: string, path: string, body?: Json, options: CallOptions = {},
   ): Promise<{ body: Json; sent: number }> {
     const stopMeasuring = measureStalls();
+    const { deadline = new Deadline(), pool = "commands" } = options;
+    const isCounted = pool === "commands" && !options.isPoll;
+    const began = monotonic();
     try {
-      const { deadline = new Deadline(), pool = "commands" } = options;
-      if (pool === "commands" && !options.isPoll) this.choice.noteRequest();
-      return await this.#retry({ method, path, body, pool }, deadline, options);
+      if (isCounted) this.choice.noteRequest();
+      const answer = await this.#retry({ method, path, body, pool }, deadline, options);
+      if (isCounted) this.choice.noteResponse(began);
+      return answer;
+    } catch (error) {
+      if (isCounted && error instanceof Refused) this.choice.noteResponse(began);
+      throw error;
     } finally {
       stopMeasuring();
     }

@@ -105,12 +105,25 @@ final class Cluster {
 
     /** Sends the same request to one node after the other. It throws RefusedException or UnavailableException. */
     Answer call(Call call) throws InterruptedException {
+        boolean mayUseLeader = call.kind == Call.Kind.COMMAND || call.kind == Call.Kind.QUERY;
+        if (!mayUseLeader || call.isPoll) {
+            return retry(call, mayUseLeader);
+        }
+        long began = Clock.now();
+        traffic.count();
+        try {
+            Answer answer = retry(call, true);
+            traffic.countResponse(began);
+            return answer;
+        } catch (RefusedException refusal) {
+            traffic.countResponse(began);
+            throw refusal;
+        }
+    }
+
+    private Answer retry(Call call, boolean mayUseLeader) throws InterruptedException {
         var failures = new LinkedHashMap<Node, Exception>();
         var tried = new HashSet<Node>();
-        boolean mayUseLeader = call.kind == Call.Kind.COMMAND || call.kind == Call.Kind.QUERY;
-        if (mayUseLeader && !call.isPoll) {
-            traffic.count();
-        }
         for (int attempts = 1;; attempts++) {
             call.cancellation.check();
             if (threads.isStopped()) {

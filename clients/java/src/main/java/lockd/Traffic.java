@@ -1,6 +1,7 @@
 package lockd;
 
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
 
 /** Tells whether a client sends so many requests that forwarding them to the leader matters. It takes no lock. */
 final class Traffic {
@@ -8,7 +9,18 @@ final class Traffic {
     private static final int BUSY_REQUESTS = 32;
     private static final long BUSY_WINDOW_MS = 4000;
     private static final long BUSY_MS = 10_000;
+    /**
+     * So do that many in a row that each take more than SLOW_MS, with less than SLOW_PAUSE_MS between them. One lock
+     * takes up to three requests.
+     */
+    private static final int SLOW_REQUESTS = 5;
+    private static final long SLOW_MS = 100;
+    private static final long SLOW_PAUSE_MS = 100;
 
+    /** How many slow requests came in a row, and when the last counted response came. */
+    private record Streak(int length, long respondedAt) { }
+
+    private final AtomicReference<Streak> streak = new AtomicReference<>(new Streak(0, -Clock.FOREVER));
     private final AtomicInteger requests = new AtomicInteger();
     private volatile long countedSince = -Clock.FOREVER;
     private volatile long busyUntil = -Clock.FOREVER;
@@ -21,6 +33,24 @@ final class Traffic {
         }
         int counted = requests.incrementAndGet();
         if (counted >= BUSY_REQUESTS) {
+            busyUntil = now + BUSY_MS;
+        }
+    }
+
+    /** Detects a caller that loops at a node too far away for BUSY_REQUESTS. {@code began} is by Clock.now. */
+    void countResponse(long began) {
+        Streak former = streak.get();
+        if (began < former.respondedAt()) { // a failover or a batch of grants delays many requests at once
+            return;
+        }
+        long now = Clock.now();
+        int length = 0;
+        if (now - began > SLOW_MS) {
+            length = began - former.respondedAt() < SLOW_PAUSE_MS ? former.length() + 1 : 1;
+        }
+        // If another thread was first, its request has overlapped with this one.
+        boolean isCounted = streak.compareAndSet(former, new Streak(length, now));
+        if (isCounted && length >= SLOW_REQUESTS) {
             busyUntil = now + BUSY_MS;
         }
     }
