@@ -15,7 +15,7 @@ from ._cluster import NODE_URL, Cluster, now, without_lane
 from ._dial import count_lanes, prefetch
 from ._errors import Refused, Unavailable
 from ._http import FAILURES, Connection, Pool, Response, close_idle, is_out_of_files
-from ._limits import ATTEMPT, Limit, Overdue, Slots
+from ._limits import ATTEMPT, Limit, Overdue, Slot, Slots
 from ._loop import sleep, wait_for, wake
 from ._options import duration
 from ._seqs import Seqs
@@ -33,6 +33,8 @@ POLL = 5.0  # how long a node may hold back its answer to a waiting request
 FIRST_POLL = 0.2  # the same, until the request is known to be queued
 MAX_REQUESTS = 40  # connections in use, without keepalives and probes
 MAX_POLLS = 16  # how many of these may wait for a lock
+MAX_RETRYING = 64  # acquires that were refused as overloaded, and try again; the others wait for their turn
+MAX_BACKOFF = 1.0
 CROWD = 16  # with that many calls under way, commands share the stream, which costs less than a request for each
 MAX_STREAMED = 256  # commands on the stream that are neither queued nor decided
 MAX_STREAMED_LENGTH = 16 << 10  # a longer body could make the node close the stream
@@ -62,8 +64,15 @@ class Call:
     is_cleanup: bool = False  # it goes before acquires
     patience: float = ATTEMPT
     on_queued: Callable[[], None] = lambda: None
+    on_overloaded: Callable[[], None] | None = None  # set for an acquire, whose retries take turns with others
+    retry_slot: Slot | None = None
     failures: int = 0
     overloaded: set[str] = field(default_factory=set)  # the nodes that this call skips, although they have not failed
+
+    def leave_retry_slot(self) -> None:
+        if self.retry_slot:
+            self.retry_slot.leave()
+            self.retry_slot = None
 
 
 @dataclass
@@ -94,6 +103,10 @@ class Health:
         return (self.is_probing or self.misses >= 2) and time - self.asked < 2 * ATTEMPT
 
 
+def is_overloaded(error: Exception) -> bool:
+    return isinstance(error, Refused) and error.code == "overloaded"
+
+
 def confirm_report(call: Call, body: dict[str, Any] | None, response: Response) -> None:
     if call.seqs and body and "done" in body and response.status in (200, 202, 409):
         call.seqs.confirm(body)
@@ -107,6 +120,7 @@ class Caller:
         self.stream: Stream | None = None
         self._slots, self._polls, self._pausing = Slots(MAX_REQUESTS), 0, 0
         self._stream_slots = Slots(MAX_STREAMED)
+        self._retry_slots = Slots(MAX_RETRYING)
         self._tasks: set[asyncio.Task[Any]] = set()
         self._waiting: dict[Limit, tuple[float, Attempt | None]] = {}  # and since when
         self._watcher: asyncio.Task[None] | None = None
@@ -134,6 +148,12 @@ class Caller:
 
     async def call(self, call: Call) -> Answer:
         """Sends a request to one node after the other, until it is granted or refused."""
+        try:
+            return await self._retry(call)
+        finally:
+            call.leave_retry_slot()
+
+    async def _retry(self, call: Call) -> Answer:
         failures: dict[str, Exception] = {}
         began = now()
         if not call.is_keepalive:
@@ -150,6 +170,7 @@ class Caller:
                     return Answer(outcome.body, sent)
                 failures.clear()
                 call.overloaded.clear()
+                call.leave_retry_slot()
                 await self._pause_polling(call.limit, sent)
                 continue
             call.failures += 1
@@ -159,8 +180,32 @@ class Caller:
             if not is_denied or headers == self.cluster.headers(max_age=0):  # else the token was rotated
                 failures[address] = outcome
                 self._note_failure(call, address, failures)
-            if call.failures >= len(self.cluster.addresses):
-                await call.limit.sleep(min(0.02 * call.failures, call.patience / 2, 1) * random.uniform(0.5, 1))
+            if call.on_overloaded and is_overloaded(outcome) and call.limit.queued_at is None:
+                call.on_overloaded()
+                await self._wait_for_retry_slot(call)
+            else:
+                await self._back_off(call)
+
+    async def _back_off(self, call: Call) -> None:
+        if call.failures >= len(self.cluster.addresses):
+            await call.limit.sleep(min(0.02 * call.failures, call.patience / 2, MAX_BACKOFF) * random.uniform(0.5, 1))
+
+    async def _wait_for_retry_slot(self, call: Call) -> None:
+        """Lets refused acquires take turns. Each keeps its slot while it pauses, so that they do not flood the node."""
+        call.limit.is_refused = True
+        try:
+            if call.retry_slot and self._retry_slots.has_queue:
+                await call.limit.sleep(MAX_BACKOFF * random.uniform(0.5, 1))
+            else:
+                await self._back_off(call)
+            call.leave_retry_slot()
+            if call.limit.is_spent(worker.awake()):
+                raise self._unavailable()
+            slot = call.retry_slot = self._retry_slots.ask()
+            if slot.turn:
+                await self.wait_or_end(slot.turn, call.limit)
+        finally:
+            call.limit.is_refused = False
 
     async def wait(self, future: asyncio.Future[Any], limit: Limit, attempt: Attempt | None = None) -> None:
         """Waits until `future` is done or the node of `attempt` is silent. It raises when `limit` says so."""
@@ -353,7 +398,7 @@ class Caller:
         denied = sum(isinstance(f, Refused) and f.code == "unauthenticated" for f in failures.values())
         if 2 * denied > (len(self.cluster.voters) or nodes):
             raise error
-        if isinstance(error, Refused) and error.code == "overloaded":
+        if is_overloaded(error):
             call.overloaded.add(address)  # a flood of its own requests must not drive the client from a good node
         elif not is_out_of_files(error):
             self.choice.note_failure(address)

@@ -34,7 +34,7 @@ WITHDRAW_WAIT = 1.0  # how long an interrupted call waits until it has left the 
 OUTAGE_WAIT = 0.5  # how long a close or the exit waits during an outage, if it has no lock to release
 CLOSE_WAIT = 2.0  # how long `close` waits for running blocks
 CLOSE_GRACE = 60.0  # how long those keep their locks
-MAX_STARTING = 64  # acquires that are neither queued nor decided
+MAX_STARTING = 64  # acquires that are not yet queued, decided or refused as overloaded
 OLD_WAITS_FOR = 60.0  # how long requests wait for at most a day after the cluster has refused more
 MAX_ACQUIRES = 900  # in one session; the cluster remembers 1024 gaps between the seqs that are done
 MAX_UNUSED_SESSIONS = 8  # of all clients together
@@ -192,7 +192,8 @@ class Core:
             longest = DAY if now() < self._old_waits_until else MAX_WAIT
             body = {**request.fields, "run_id": claim.run_id, "wait": duration(min(left, longest)),
                     "latest": request.latest and left > 0, "open": session.to_open}
-            claim.call = Call("POST", request.path + "/acquire", limit, body, on_queued=on_queued)
+            claim.call = Call("POST", request.path + "/acquire", limit, body, on_queued=on_queued,
+                              on_overloaded=slot.leave)
             return await session.command(claim.call)
         except Refused as refusal:
             if refusal.problem.get("status") in (400, 409, 413) or "user" in refusal.problem:

@@ -40,6 +40,7 @@ class Limit:
         self.served = self._alive = worker.awake()
         self._wait_end = self.served + wait
         self.queued_at: float | None = None
+        self.is_refused = False  # it waits to retry after an overload; no sign of a leader extends its wait then
         self.error: Error | None = None  # what the call must raise
         self.waker: asyncio.Future[None] | None = None  # what the call is waiting for
 
@@ -51,6 +52,8 @@ class Limit:
 
     def is_spent(self, time: float, least: float = 0) -> bool:
         """Reports whether the call must fail as unavailable. A timeout counts as `least` or more."""
+        if self.is_refused and time >= self._wait_end + GRACE:
+            return True
         sign = max(self.served, self._alive)
         return (time >= min(sign + max(self._timeout, least), self.served + max(self._stall, least))
                 or time >= max(self._wait_end + GRACE, sign + LAST_SIGN) or self._until())
@@ -85,6 +88,10 @@ class Slots:
     def __init__(self, count: int) -> None:
         self._free = count
         self._queues: tuple[deque[Slot], ...] = deque(), deque()
+
+    @property
+    def has_queue(self) -> bool:
+        return any(self._queues)
 
     def ask(self, goes_first: bool = False) -> Slot:
         """Takes a slot, or queues for one. The caller must leave it in either case."""

@@ -266,16 +266,37 @@ async def test_a_cancelled_task_is_neither_a_success_nor_a_failure() -> None:
     assert {"succeeded_at", "failures"} <= set(ask("/v1/resources")["resources"][0])
 
 
+REFUSALS = 'lockd_refusals_total{code="overloaded"}'
+
+
+def count(series: str) -> int:
+    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(os.environ["NODE_URL"] + "/metrics") as page:
+        return sum(int(line.split()[-1]) for line in page.read().decode().splitlines() if series in line)
+
+
+async def await_refusals() -> None:
+    before = count(REFUSALS)
+    await asyncio.to_thread(eventually, lambda: count(REFUSALS) > before + 200)
+
+
+async def test_callers_that_a_full_queue_refuses_delay_no_other_lock() -> None:
+    client, done, refused = lockd.AsyncClient(ttl=TTL, timeout=TTL), [], 500
+    async with client.lock("x"):
+        tasks = [asyncio.create_task(work_under(client, "x", done)) for _ in range(1000 + refused)]
+        await until("x", 1, 1000)
+        await (await asyncio.wait_for(client.lock("free"), PATIENCE)).release()
+        with raises(lockd.Error):
+            await asyncio.wait_for(client.lock("x", wait=0.1), PATIENCE)
+        began, before = time.monotonic(), count(REFUSALS)
+        await await_refusals()
+        retries = count(REFUSALS) - before
+        assert retries <= 64 * (2 + (time.monotonic() - began) / 0.5), "more than 64 callers retry every 0.5 s"
+    await asyncio.gather(*tasks)
+    assert len(done) == len(tasks)
+
+
 async def test_a_full_queue_does_not_drive_the_client_from_its_node() -> None:
-    def count(series: str) -> int:
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url + "/metrics") as response:
-            return sum(int(line.split()[-1]) for line in response.read().decode().splitlines() if series in line)
-
-    async def await_refusals() -> None:
-        before = count(refusals)
-        await asyncio.to_thread(eventually, lambda: count(refusals) > before + 200)
-
-    url, refusals = os.environ["NODE_URL"], 'lockd_refusals_total{code="overloaded"}'
+    url = os.environ["NODE_URL"]
     client = lockd.AsyncClient([url, url.replace("127.0.0.1", "localhost")], ttl=TTL)
     async with client.lock("x"):
         tasks = [asyncio.create_task(work_under(client, "x", [])) for _ in range(1020)]
