@@ -173,7 +173,7 @@ class Caller:
                 call.leave_retry_slot()
                 await self._pause_polling(call.limit, sent)
                 continue
-            call.failures += 1
+            call.failures += 1  # even if it was moved: it may have been queued, so `latest` must not start again
             if isinstance(outcome, Moved):
                 continue
             is_denied = isinstance(outcome, Refused) and outcome.code == "unauthenticated"

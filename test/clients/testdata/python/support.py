@@ -17,10 +17,11 @@ TTL = 300  # neither a keepalive nor an expiry can do what a case expects at onc
 PATIENCE = 30
 
 
-def ask(path: str, body: dict[str, Any] | None = None) -> Any:
+def ask(path: str, body: dict[str, Any] | None = None, method: str | None = None) -> Any:
     """Sends a request to the cluster without the client."""
     data = json.dumps(body).encode() if body else None
-    request = urllib.request.Request(os.environ["NODE_URL"] + path, data, {"Content-Type": "application/json"})
+    headers = {"Content-Type": "application/json"}
+    request = urllib.request.Request(os.environ["NODE_URL"] + path, data, headers, method=method)
     with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=PATIENCE) as response:
         return json.load(response)
 
