@@ -1,7 +1,6 @@
 package real
 
 import (
-	"os/exec"
 	"testing"
 
 	"lockd/test/fsyncdelay"
@@ -19,6 +18,3 @@ func NewFsync(tb testing.TB) *Fsync {
 	}
 	return new(Fsync)
 }
-
-// spawn is Spawn for a process whose fsyncs f delays.
-func (f *Fsync) spawn(cmd *exec.Cmd) (<-chan struct{}, error) { return spawn(cmd, f.Attach) }

@@ -84,11 +84,12 @@ func (n *Node) Launch() {
 	if n.Output != nil {
 		cmd.Stdout, cmd.Stderr = n.Output, n.Output
 	}
-	start := Spawn
+	prepare := prepareNothing
 	if n.Fsync != nil {
-		start = n.Fsync.spawn
+		prepare = n.Fsync.Attach
 	}
-	ended, err := start(cmd)
+	cmd.SysProcAttr = tiedInOwnGroup()
+	ended, err := spawn(cmd, prepare)
 	if err != nil {
 		n.tb.Fatal(err)
 	}
@@ -98,12 +99,14 @@ func (n *Node) Launch() {
 // Spawn starts cmd, which is killed if the process of the test dies. The channel is closed when
 // cmd has exited and its ProcessState is set.
 func Spawn(cmd *exec.Cmd) (<-chan struct{}, error) {
-	return spawn(cmd, func() (func(), error) { return func() {}, nil })
+	cmd.SysProcAttr = tied()
+	return spawn(cmd, prepareNothing)
 }
+
+func prepareNothing() (finish func(), err error) { return func() {}, nil }
 
 // spawn runs prepare on the thread that then starts cmd, and finish when cmd has exited.
 func spawn(cmd *exec.Cmd, prepare func() (finish func(), err error)) (<-chan struct{}, error) {
-	cmd.SysProcAttr = tied()
 	started, ended := make(chan error), make(chan struct{})
 	go func() {
 		// The kernel kills a tied process when the thread that started it exits. So no other
