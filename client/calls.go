@@ -139,6 +139,7 @@ func post[T any](ctx context.Context, c *Client, path string, body any, repeatab
 		return nil, err
 	}
 	r.repeatable, r.Poll = repeatable, poll
+	r.NoLateCopy = true
 	response, err := c.doUntilDecided(ctx, r)
 	if err != nil {
 		return nil, err
@@ -157,7 +158,7 @@ func newPost(path string, body any) (*call, error) {
 
 // remove sends a DELETE without a seq.
 func remove[T any](ctx context.Context, c *Client, path string) (*T, error) {
-	return fetch[T](ctx, c, &call{Request: wire.Request{Method: http.MethodDelete, Path: path}})
+	return fetch[T](ctx, c, &call{Request: wire.Request{Method: http.MethodDelete, Path: path, NoLateCopy: true}})
 }
 
 // isOnce reports whether the cluster applies copies of a command once.

@@ -69,7 +69,9 @@ type Config struct {
 
 	// Logger logs problems. The default is slog.Default.
 	Logger *slog.Logger
-	// DialContext makes connections. The default is that of a net.Dialer.
+	// DialContext makes connections. The default is that of a net.Dialer. If it wraps a TCP connection, give the
+	// wrapper a method NetConn, as tls.Conn has. Otherwise the client cannot reset the connection, and a call that
+	// was given up may still reach the node later (rule 12).
 	DialContext func(ctx context.Context, network, addr string) (net.Conn, error)
 
 	// authority has the certificates in Credentials.

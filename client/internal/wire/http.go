@@ -24,11 +24,12 @@ import (
 // New returns a transport. It connects to nothing yet.
 func New(config Config) *Transport {
 	t := &Transport{
-		config:  config,
-		hosts:   hosts{dialer: newDialer(), onLanes: config.OnLanes},
-		streams: make(map[string]*streamSlot),
-		routes:  make(map[string]*route),
-		pools:   make(map[pool]*http.Client),
+		config:    config,
+		hosts:     hosts{dialer: newDialer(), onLanes: config.OnLanes},
+		streams:   make(map[string]*streamSlot),
+		routes:    make(map[string]*route),
+		pools:     make(map[pool]*http.Client),
+		unsettled: make(map[chan struct{}]struct{}),
 	}
 	t.token.Store(new(cachedToken))
 	t.ctx, t.cancel = context.WithCancelCause(context.Background())
@@ -126,6 +127,9 @@ func (t *Transport) openHTTP(ctx context.Context, node string, r *Request) (*Res
 			wasReused.Store(info.Reused)
 		},
 	})
+	if r.NoLateCopy {
+		ctx = resetUntilResponse(ctx)
+	}
 	request, err := http.NewRequestWithContext(ctx, r.Method, httpURL(node)+r.Path, bytes.NewReader(r.Body))
 	if err != nil {
 		return nil, nil, &SendError{Err: err, NotSent: true, Permanent: true}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptrace"
 	"runtime"
 	"slices"
 	"strings"
@@ -155,7 +156,11 @@ func refusesStreams(response *http.Response) bool {
 func (t *Transport) openStream(ctx context.Context, node string) (*stream, error) {
 	token, began := t.recentToken(), time.Now()
 	options := &websocket.DialOptions{HTTPClient: t.httpClient(node, false), HTTPHeader: t.header(token)}
-	conn, response, err := websocket.Dial(ctx, httpURL(node)+"/v1/stream", options)
+	var resets *resetter
+	traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GotConn: func(info httptrace.GotConnInfo) { resets = newResetter(info.Conn) },
+	})
+	conn, response, err := websocket.Dial(traced, httpURL(node)+"/v1/stream", options)
 	if err != nil {
 		if refusesStreams(response) || ctx.Err() != nil {
 			return nil, errNoStream
@@ -164,7 +169,7 @@ func (t *Transport) openStream(ctx context.Context, node string) (*stream, error
 	}
 	conn.SetReadLimit(maxResponseBytes)
 	s := newStream(t.ctx, conn, readHeader(response.StatusCode, response.Header), t.config.OnLoss)
-	s.token = token
+	s.token, s.resetter = token, resets
 	t.background.Go(func() {
 		s.readLoop()
 		if websocket.CloseStatus(context.Cause(s.ctx)) == websocket.StatusGoingAway && t.config.OnGoodbye != nil {
@@ -188,6 +193,8 @@ func (t *Transport) openStream(ctx context.Context, node string) (*stream, error
 type stream struct {
 	conn   *websocket.Conn
 	onLoss func(*api.StreamLoss)
+	// resetter is nil if the connection cannot be reset.
+	resetter *resetter
 	// token is the API token with which the node judges all requests of the stream.
 	token string
 	// greeting has the fields that all responses of the stream share.

@@ -136,6 +136,9 @@ type Request struct {
 	Urgent bool
 	// Reserved makes a request that goes by HTTP use the connections of urgent requests.
 	Reserved bool
+	// NoLateCopy is set for a command that the cluster could apply again if it arrived late. If its connection
+	// closes before the response, the kernel resets it and discards the command.
+	NoLateCopy bool
 	// OnWait is called, by the goroutine that sends the request, when the request may have begun to
 	// wait for other requests. It may be nil.
 	OnWait func()
@@ -197,6 +200,8 @@ type Transport struct {
 	streams map[string]*streamSlot // by the URL of the node
 	routes  map[string]*route      // by HTTP; by the URL of the node
 	pools   map[pool]*http.Client
+	// unsettled contains a channel for each abandoned command that may still be on its way: see stream.settle.
+	unsettled map[chan struct{}]struct{}
 	// background counts the goroutines of streams and probes. It grows under mu and before Close only.
 	background sync.WaitGroup
 }
@@ -204,6 +209,11 @@ type Transport struct {
 // Do sends r to the node with that URL and returns the response. Every error is a
 // *SendError.
 func (t *Transport) Do(ctx context.Context, node string, r *Request) (*Response, error) {
+	if r.NoLateCopy {
+		if err := t.awaitSettled(ctx); err != nil {
+			return nil, err
+		}
+	}
 	var s *stream
 	if fitsStream(r.Path) {
 		s = t.stream(ctx, node, 0)
@@ -215,6 +225,9 @@ func (t *Transport) Do(ctx context.Context, node string, r *Request) (*Response,
 	}
 	if s != nil && r.Urgent && s.isCongested() {
 		return t.doBoth(ctx, node, s, r)
+	}
+	if s != nil && r.NoLateCopy && s.resetter != nil {
+		return t.doOrReset(ctx, s, r)
 	}
 	if s != nil {
 		if response, err := s.do(ctx, r); err != nil || r.Path != votersPath || response.Status != http.StatusNotFound {
