@@ -156,7 +156,9 @@ func TestOnlyAConnectionWithAnUnansweredCommandIsReset(t *testing.T) {
 
 func TestACancelledCommandLeavesAHealthyStreamAlone(t *testing.T) {
 	l := newLink(t, false, false)
+	s := l.stream(t.Context(), l.node, 0)
 	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
 	var other sync.WaitGroup
 	other.Go(func() {
 		if err := l.post(ctx, ignoredPath, false); !errors.Is(err, context.Canceled) {
@@ -165,8 +167,8 @@ func TestACancelledCommandLeavesAHealthyStreamAlone(t *testing.T) {
 	})
 	<-l.ignored
 	l.abandon(t, true, false)
-	if err := l.post(t.Context(), answeredPath, true); err != nil {
-		t.Error(err)
+	if err := l.awaitSettled(ctx); err != nil || s.ctx.Err() != nil {
+		t.Fatalf("error %v, and the stream has failed with %v", err, context.Cause(s.ctx))
 	}
 	cancel()
 	other.Wait()
