@@ -121,7 +121,7 @@ func TestAHolderWaitsLongerForAHandshakeThanForAConnection(t *testing.T) {
 		node              int           // which gets the next keepalive
 		earliest, timeout time.Duration // after the first node has failed
 	}{
-		{"busy", 0, 4 * time.Second, 1, 4 * time.Second, 4500 * time.Millisecond},
+		{"busy", 0, 4100 * time.Millisecond, 1, 4100 * time.Millisecond, 4500 * time.Millisecond}, // between two ticks
 		{"hung", 0, time.Hour, 2, 4500 * time.Millisecond, 5 * time.Second},
 		{"off", time.Hour, 0, 2, 1500 * time.Millisecond, 2 * time.Second},
 	} {
