@@ -245,6 +245,13 @@ func (at *node) isBetter(other *node, now time.Time) bool {
 	return !at.pausedUntil.After(now) && !at.avoidedUntil.After(now) && other.avoidedUntil.After(now)
 }
 
+// isLeader reports whether at is the last known leader.
+func (n *nodes) isLeader(at *node) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return at.url == n.leader
+}
+
 // isAlive reports whether at has answered recently and has not failed since.
 func (n *nodes) isAlive(at *node) bool {
 	n.mu.Lock()

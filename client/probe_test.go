@@ -118,12 +118,14 @@ func TestAHolderWaitsLongerForAHandshakeThanForAConnection(t *testing.T) {
 	for _, row := range []struct {
 		name              string
 		dial, handshake   time.Duration // at the second node
+		leader            int
 		node              int           // which gets the next keepalive
 		earliest, timeout time.Duration // after the first node has failed
 	}{
-		{"busy", 0, 4100 * time.Millisecond, 1, 4100 * time.Millisecond, 4500 * time.Millisecond}, // between two ticks
-		{"hung", 0, time.Hour, 2, 4500 * time.Millisecond, 5 * time.Second},
-		{"off", time.Hour, 0, 2, 1500 * time.Millisecond, 2 * time.Second},
+		{"busy", 0, 4100 * time.Millisecond, 0, 1, 4100 * time.Millisecond, 4500 * time.Millisecond}, // between two ticks
+		{"hung", 0, time.Hour, 0, 2, 4500 * time.Millisecond, 5 * time.Second},
+		{"hung leader", 0, time.Hour, 1, 2, 1500 * time.Millisecond, 2 * time.Second},
+		{"off", time.Hour, 0, 0, 2, 1500 * time.Millisecond, 2 * time.Second},
 	} {
 		testenv.Bubble(t, func(t *testing.T) {
 			f := newFake(t)
@@ -140,6 +142,7 @@ func TestAHolderWaitsLongerForAHandshakeThanForAConnection(t *testing.T) {
 			failedAt, handshake := time.Now().Add(DefaultTTL/3+firstTimeout), make(chan struct{})
 			defer time.AfterFunc(time.Until(failedAt)+row.handshake, func() { close(handshake) }).Stop()
 			f.react(func(r *request) (re reaction) {
+				re.header = map[string]string{api.HeaderLeader: nodeURL(row.leader)}
 				if r.is("/v1/stream") {
 					re.problem = api.CodeNotFound
 				}
