@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -58,6 +59,48 @@ func TestAJobSurvivesAnOutageWithFewConnections(t *testing.T) {
 			testenv.Bubble(t, func(t *testing.T) {
 				if made := connectionsOfAJob(t, offset, losesDials); made > 10 {
 					t.Errorf("outage after %v, lost dials %t: %d connections", offset, losesDials, made)
+				}
+			})
+		}
+	}
+}
+
+// delayAfterOutage returns how long after an outage the first keepalive of a job arrives. blockDial says what
+// happens to a dial during the outage.
+func delayAfterOutage(t *testing.T, outage time.Duration, blockDial func(context.Context) error) time.Duration {
+	f := newFake(t)
+	var isDown atomic.Bool
+	c := f.client(newBubbleClock().Now, func(cfg *Config) {
+		cfg.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
+			if isDown.Load() {
+				return nil, blockDial(ctx)
+			}
+			return f.dial(ctx, network, addr)
+		}
+	})
+	defer f.stop(c)
+	f.react(func(*request) reaction { return reaction{cutBefore: isDown.Load()} })
+	if _, err := c.Lock(joblease.Mark(t.Context()), "a"); err != nil {
+		t.Fatal(err)
+	}
+	isDown.Store(true)
+	time.Sleep(outage)
+	isDown.Store(false)
+	before, mended := len(f.seen(keepalivePath)), time.Now()
+	time.Sleep(DefaultTTL)
+	return f.seen(keepalivePath)[before].at.Sub(mended)
+}
+
+// After the promised outage, a job has about a second left.
+func TestAJobRenewsWithinASecondAfterAnOutage(t *testing.T) {
+	for name, blockDial := range map[string]func(context.Context) error{
+		"refused": func(context.Context) error { return syscall.ECONNREFUSED },
+		"lost":    func(ctx context.Context) error { return sleep(ctx, time.Hour) },
+	} {
+		for outage := 2010 * time.Millisecond; outage < jobOutage; outage += 230 * time.Millisecond {
+			testenv.Bubble(t, func(t *testing.T) {
+				if delay := delayAfterOutage(t, outage, blockDial); delay >= time.Second {
+					t.Errorf("dials were %s for %v, and the keepalive came %v later", name, outage, delay)
 				}
 			})
 		}

@@ -152,3 +152,24 @@ func TestAClientLeavesOnlyItsOwnNodeAfterAGoodbye(t *testing.T) {
 		t.Errorf("a client of one node picked %v after %v", at, pause)
 	}
 }
+
+// A firewall may keep a client from the leader for good. Each try stalls a call.
+func TestABusyClientTriesAnUnreachableLeaderLessAndLessOften(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		f := newFake(t)
+		c, _ := f.clientWithDelays(DefaultTTL, map[string]time.Duration{"n3:80": time.Hour})
+		defer f.stop(c)
+		f.nameLeader(nodeURL(2))
+		stalls := 0
+		for end := time.Now().Add(3 * time.Minute); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+			began := time.Now()
+			f.checks(c, 1)
+			if time.Since(began) > 0 {
+				stalls++
+			}
+		}
+		if stalls == 0 || stalls > 6 {
+			t.Errorf("%d calls have stalled in three minutes", stalls)
+		}
+	})
+}

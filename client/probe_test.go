@@ -191,3 +191,61 @@ func TestAPatientKeepaliveReachesTheThirdNodeInTime(t *testing.T) {
 		})
 	}
 }
+
+// leastLease watches a lock for its TTL, and returns the least that was left of its lease.
+func leastLease(g *Guard) time.Duration {
+	least := g.Left()
+	for end := time.Now().Add(DefaultTTL); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+		least = min(least, g.Left())
+	}
+	return least
+}
+
+// usualLease is the least lease of a holder whose keepalives take no time.
+const usualLease = DefaultTTL - DefaultTTL/10 - DefaultTTL/3
+
+func TestAKeepaliveTakesAnOpenConnectionRatherThanWaitForANewOne(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		f := newFake(t)
+		c, _ := f.clientWithDelays(DefaultTTL, map[string]time.Duration{"n2:80": time.Hour})
+		defer f.stop(c)
+		f.nameLeader(nodeURL(2))
+		g := mustLock(t, c, "a")
+		f.checks(c, busyRequests)
+		if f.checks(c, 1) != 2 {
+			t.Fatal("the busy client does not use the leader")
+		}
+		f.crash()
+		if least := leastLease(g); least < usualLease-2*probeInterval {
+			t.Errorf("the lease fell to %v", least)
+		}
+	})
+}
+
+func TestAHolderBehindALoadBalancerWaitsNoLongerForAHandshake(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		f := newFake(t)
+		c := f.client(newBubbleClock().Now, func(cfg *Config) {
+			cfg.Addrs, cfg.PlainHTTP = []string{"http://balancer"}, false
+			cfg.DialContext = func(ctx context.Context, network, _ string) (net.Conn, error) {
+				return f.dial(ctx, network, "n1:80")
+			}
+		})
+		defer f.stop(c)
+		hasFailed := false
+		f.react(func(r *request) (re reaction) {
+			switch {
+			case r.is(keepalivePath) && !hasFailed:
+				hasFailed, re.cutBefore = true, true
+			case r.is("/v1/stream") && hasFailed: // the balancer has chosen the node that has just failed
+				re.hang = make(chan struct{})
+			case r.is("/v1/stream"): // so the client asks again
+				re.problem = api.CodeShuttingDown
+			}
+			return re
+		})
+		if least := leastLease(mustLock(t, c, "a")); least < usualLease-maxPatience-time.Second/2 {
+			t.Errorf("the lease fell to %v", least)
+		}
+	})
+}
