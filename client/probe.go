@@ -35,21 +35,22 @@ func (r *call) bePatient() {
 func (r *call) spareTime() time.Duration { return time.Until(r.patientUntil) }
 
 // handshakeTime returns how much longer r waits for a node that has accepted its connection. Such a node is more
-// likely busy than hung, because another one has just failed. There are two exceptions. A follower also fails
-// when the leader hangs. And a single address may be a load balancer, which leads to the same node again.
-func (c *Client) handshakeTime(r *call, at *node) time.Duration {
-	if c.nodes.isLeader(at) || c.nodes.count() == 1 {
+// likely busy than hung, because another one has just failed. A single address may be a load balancer, though,
+// which leads to that same node.
+func (c *Client) handshakeTime(r *call) time.Duration {
+	if c.nodes.count() == 1 {
 		return r.spareTime()
 	}
 	return time.Until(r.handshakeUntil)
 }
 
-// isPatient reports whether r should make no further connection while it waits for at.
+// isPatient reports whether r should ask no further node while it waits for at. The leader gets no extra time for
+// its handshake, because a healthy follower also fails when the leader hangs.
 func (c *Client) isPatient(r *call, at *node) bool {
 	if r.spareTime() > 0 {
 		return true
 	}
-	return c.handshakeTime(r, at) > 0 && c.wire.AwaitsHandshake(at.route)
+	return c.handshakeTime(r) > 0 && !c.nodes.isLeader(at) && c.wire.AwaitsHandshake(at.route)
 }
 
 // aliveNode returns a node that answers at the moment. It asks the best one first, and
@@ -78,7 +79,7 @@ func (c *Client) aliveNode(ctx context.Context, first *node, request *call, fail
 			last := request.lastProbe.Add(time.Duration(len(asked)-1) * probeInterval) // one node after the other
 			go func() { results <- c.probeRepeatedly(ctx, at, last) }()
 		} else {
-			go func() { results <- c.probe(ctx, at, request.Urgent, c.handshakeTime(request, at)) }()
+			go func() { results <- c.probe(ctx, at, request.Urgent, c.handshakeTime(request)) }()
 		}
 	}
 	askNext := func() bool {
