@@ -17,6 +17,9 @@ NO_SKIPS    ?=
 $(if $(filter-out 1,$(NO_SKIPS)),$(error NO_SKIPS is "$(NO_SKIPS)": set it to 1, or leave it out))
 VERSIONS    ?= oldest newest nswag
 BASELINE    ?= main
+# The clients that "make compare-clients" compares: a release, "last" or "today".
+OLD         ?= last
+NEW         ?= today
 # The Go that builds the published binaries. It must pass "make vulncheck".
 RELEASE_GO  ?= go1.27.3
 VERSION     = $(shell sed -n 's/^const Version = "\(.*\)"/\1/p' internal/buildinfo/buildinfo.go)
@@ -256,6 +259,12 @@ bench-clients: build ## compare each client with the usual peer of its language;
 	cd bench/peers && $(GO) build -o ../../bin/peers/peers .
 	cd bench/peers && ../../bin/peers/peers -peers etcd,zookeeper -workloads C1,C2,J1,J5 -clients 1,64,1024 \
 		-seconds 1.5 -java-warm-up 60s -title 'The speed of the clients' -markdown ../../docs/bench/clients.md $(PEERSFLAGS)
+
+compare-clients: ## print what got worse in the clients since the last release (root, 20 minutes; OLD=0.7.0, NEW=0.8.0: other builds; CASE=REGEXP: some cells)
+	$(NEED_TOOLS)
+	test/clients/install.sh "$(CURDIR)/build/clients" --if-changed
+	cd test/clients && LOCKD_DRIVERS="$(CURDIR)/build/clients" $(TEST) -timeout 3h \
+		-run 'TestNothingIsWorse/($(CASE))' -old '$(OLD)' -new '$(NEW)'
 
 bench-peers: build ## compare lockd with etcd, ZooKeeper and Redis (22 minutes)
 	$(NEED_TOOLS) || echo "Without them, run: make bench-peers PEERSFLAGS='-peers etcd'"

@@ -11,6 +11,11 @@
 //
 // Start reading at scenarios.
 //
+// # The comparison
+//
+// "make compare-clients" runs the drivers of two builds through the same faults, and prints what got worse.
+// Start reading at cells, and then at round.measure.
+//
 // # The crowd test
 //
 // TestCrowdSurvivesFaults runs many callers on one client, while it injects faults. "make clients" runs

@@ -93,6 +93,8 @@ type trial struct {
 	*real.Cluster
 	language string
 	command  []string
+	// dir has the drivers, if they are not those of this clone.
+	dir string
 	// env has the variables of the next driver. Later ones win.
 	env   []string
 	admin *client.Client
@@ -157,7 +159,7 @@ func (x *trial) start(j job) *driver {
 	text, err := json.Marshal(j)
 	x.must(err)
 	cmd := exec.CommandContext(x.Context(), x.command[0], slices.Concat(x.command[1:], []string{string(text)})...)
-	cmd.Dir, cmd.Stderr = drivers, x.Output()
+	cmd.Dir, cmd.Stderr = cmp.Or(x.dir, drivers), x.Output()
 	// No driver needs the machine's extra CAs, and Node.js would parse them at each start.
 	cmd.Env = slices.Concat(os.Environ(), []string{"NODE_EXTRA_CA_CERTS="}, x.env)
 	in, err := cmd.StdinPipe()

@@ -24,6 +24,7 @@ func TestMain(m *testing.M) { os.Exit(real.BuildAndRun(m, &today, false)) }
 
 // A pairing says whose tests run against which node. lockctl is always today's.
 type pairing struct {
+	release real.Release
 	// tree has the tests and the clients. isOld says that it is a release's.
 	tree  string
 	isOld bool
@@ -38,7 +39,7 @@ var kinds = []string{"node", "level", "tests"}
 
 func newPairing(t *testing.T, release real.Release, kind string) pairing {
 	tree, old := release.Built(t)
-	p := pairing{tree: real.Root(), version: buildinfo.Version, level: release.Level}
+	p := pairing{release: release, tree: real.Root(), version: buildinfo.Version, level: release.Level}
 	lockd := today.Lockd()
 	switch kind {
 	case "node":

@@ -122,15 +122,12 @@ func prepareScenarios(t *testing.T, p pairing) (args, env []string) {
 	}
 	const probe = "test/clients/version_test.go"
 	args = []string{overlay(t, p.tree, map[string]string{probe: read(t, real.Root(), probe)})}
-	drivers := filepath.Join(p.tree, "build", "clients")
-	installed := filepath.Join(drivers, "installed")
-	if !real.Long() { // the other clients take a minute to install
-		execute(t, p.tree, "go", "build", "-o", drivers+"/driver", "test/clients/testdata/driver.go")
-		args = append(args, "-skip", "^TestAllClients/./^(Python|TypeScript|Java)$")
-	} else if _, err := os.Stat(installed); err != nil {
-		execute(t, p.tree, "test/clients/install.sh", drivers)
-		must(t, os.WriteFile(installed, nil, 0o644))
+	if real.Long() { // the other clients take a minute to install
+		return args, []string{"LOCKD_DRIVERS=" + p.release.Drivers(t)}
 	}
+	drivers := filepath.Join(p.tree, "build", "clients")
+	execute(t, p.tree, "go", "build", "-o", drivers+"/driver", "test/clients/testdata/driver.go")
+	args = append(args, "-skip", "^TestAllClients/./^(Python|TypeScript|Java)$")
 	return args, []string{"LOCKD_DRIVERS=" + drivers}
 }
 

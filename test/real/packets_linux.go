@@ -8,7 +8,7 @@ import (
 )
 
 // LosePackets makes the kernel discard all packets to the proxy, until LosePackets(false). Unlike with Drop, a dial
-// hangs, and TCP sends everything again later. It needs no privileges.
+// hangs, and TCP sends everything again later. Recent kernels allow that only with CAP_NET_ADMIN.
 func (p *Proxy) LosePackets(losing bool) {
 	if err := filterPackets(p.listener.(syscall.Conn), losing); err != nil {
 		panic("real: " + err.Error())

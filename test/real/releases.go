@@ -67,6 +67,26 @@ func (r Release) Built(tb testing.TB) (tree string, programs Binaries) {
 	return tree, programs
 }
 
+// Drivers returns the folder that the release's test/clients/install.sh has filled. Only the first call runs that.
+func (r Release) Drivers(tb testing.TB) string {
+	tb.Helper()
+	tree, _ := r.Built(tb)
+	drivers := filepath.Join(tree, "build", "clients")
+	installed := filepath.Join(drivers, "installed")
+	if _, err := os.Stat(installed); err == nil {
+		return drivers
+	}
+	install := exec.Command("test/clients/install.sh", drivers)
+	install.Dir = tree
+	if out, err := install.CombinedOutput(); err != nil {
+		tb.Fatalf("install.sh: %v\n%s", err, out)
+	}
+	if err := os.WriteFile(installed, nil, 0o644); err != nil {
+		tb.Fatal(err)
+	}
+	return drivers
+}
+
 func (r Release) extract(tb testing.TB, dir string) {
 	tb.Helper()
 	archive := filepath.Join(tb.TempDir(), "source.tar")

@@ -1,0 +1,26 @@
+package client
+
+import (
+	"fmt"
+	"os"
+	"time"
+)
+
+// The comparison compiles this file into package client. It records each new low of the process's leases.
+func init() {
+	file, err := os.OpenFile(os.Getenv("LOCKD_TEST_LEASES"), os.O_WRONLY|os.O_APPEND, 0)
+	if err != nil {
+		return // the leases of this process are not measured
+	}
+	go func() {
+		least := time.Hour
+		for range time.Tick(100 * time.Millisecond) {
+			for _, s := range thisProcess.find(func(*session) bool { return true }) {
+				if left := s.leaseLeft(); left < least {
+					least = left
+					fmt.Fprintln(file, left.Seconds())
+				}
+			}
+		}
+	}()
+}
