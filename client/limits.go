@@ -80,10 +80,10 @@ const (
 	busyWindow   = 4 * time.Second
 	busyTime     = 10 * time.Second
 	// A client is also busy after slowRequests in a row that each take more than slowTime, with less than
-	// slowPause between them. One lock takes up to three requests.
-	slowRequests = 5
+	// slowPause between them. One lock takes up to five requests.
+	slowRequests = 7
 	slowTime     = 100 * time.Millisecond
-	slowPause    = 100 * time.Millisecond
+	slowPause    = 400 * time.Millisecond
 	// aliveTime is how long after an answer a node is considered alive. It is longer than the
 	// pause between two keepalives with DefaultTTL.
 	aliveTime = 6 * time.Second

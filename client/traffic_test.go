@@ -18,7 +18,7 @@ func (f *fake) slowDown(took time.Duration, problem api.Code) {
 }
 
 func TestOnlySlowRequestsInARowMakeAClientBusy(t *testing.T) {
-	const fast, slow, pause = 100 * time.Millisecond, 101 * time.Millisecond, 100 * time.Millisecond
+	const fast, slow, pause = 100 * time.Millisecond, 101 * time.Millisecond, 400 * time.Millisecond
 	// In a step, each of the callers sends count requests, and pauses after each.
 	type step struct {
 		callers, count int
@@ -29,14 +29,14 @@ func TestOnlySlowRequestsInARowMakeAClientBusy(t *testing.T) {
 		steps []step
 		node  int
 	}{
-		"a loop":                   {[]step{{1, 5, slow, pause - 1, ""}}, 2},
-		"a loop that is refused":   {[]step{{1, 5, slow, 0, api.CodeNotHeld}}, 2},
-		"two loops":                {[]step{{2, 5, slow, 0, ""}}, 2},
-		"a loop after a pause":     {[]step{{1, 1, slow, pause, ""}, {1, 5, slow, 0, ""}}, 2},
-		"a loop that is long over": {[]step{{1, 5, slow, 0, ""}, {1, 1, fast, busyTime, ""}}, 0},
-		"too few":                  {[]step{{1, 4, slow, 0, ""}}, 0},
+		"a loop":                   {[]step{{1, 7, slow, pause - 1, ""}}, 2},
+		"a loop that is refused":   {[]step{{1, 7, slow, 0, api.CodeNotHeld}}, 2},
+		"two loops":                {[]step{{2, 7, slow, 0, ""}}, 2},
+		"a loop after a pause":     {[]step{{1, 1, slow, pause, ""}, {1, 7, slow, 0, ""}}, 2},
+		"a loop that is long over": {[]step{{1, 7, slow, 0, ""}, {1, 1, fast, busyTime, ""}}, 0},
+		"too few":                  {[]step{{1, 6, slow, 0, ""}}, 0},
 		"pauses":                   {[]step{{1, 10, slow, pause, ""}}, 0},
-		"a fast one between":       {[]step{{1, 4, slow, 0, ""}, {1, 1, fast, 0, ""}, {1, 4, slow, 0, ""}}, 0},
+		"a fast one between":       {[]step{{1, 6, slow, 0, ""}, {1, 1, fast, 0, ""}, {1, 6, slow, 0, ""}}, 0},
 		"many at once":             {[]step{{20, 1, time.Second, 0, ""}}, 0},
 	} {
 		inBubble(t, func(t *testing.T, f *fake, c *Client, _ *bubbleClock) {

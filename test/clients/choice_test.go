@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"regexp"
@@ -8,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -81,7 +83,7 @@ func usesLeaderWhileBusy(x *trial) {
 	}
 	leader := x.Leader()
 	for range 6 { // TypeScript and Java send up to three commands in each
-		x.idle(200 * time.Millisecond) // on a slow machine, a loop would make the client busy
+		x.idle(500 * time.Millisecond) // on a slow machine, a loop would make the client busy
 		cycle()
 	}
 	if got := requestsAt(leader, "/acquire"); got > 0 {
@@ -111,6 +113,24 @@ func (d *driver) clientAt(follower, leader *real.Node) (lock step, link *real.Pr
 	return lock, link
 }
 
+// keepClosingSessions cancels the reservations of slower clients (rule 8), so that their locks need more requests.
+func (x *trial) keepClosingSessions() (stop func()) {
+	other := newGoClient(x.T, client.Config{Addrs: []string{x.Followers()[0].URL}})
+	ctx, cancel := context.WithCancel(x.Context())
+	var closer sync.WaitGroup
+	closer.Go(func() {
+		for ; ctx.Err() == nil; real.Pause(ctx, 50*time.Millisecond) {
+			if guard, err := other.Lock(ctx, "other", client.OwnSession()); err == nil { // stop may cancel it
+				_ = guard.Release(ctx)
+			}
+		}
+	})
+	return func() {
+		cancel()
+		closer.Wait()
+	}
+}
+
 func leavesFarFollowerWhileLooping(x *trial) {
 	d, leader := x.console(), x.Leader()
 	lock, link := d.clientAt(x.Followers()[0], leader)
@@ -126,10 +146,12 @@ func leavesFarFollowerWhileLooping(x *trial) {
 		}
 	}
 	before := requestsAt(leader, "/acquire")
-	for range 4 {
+	stopClosing := x.keepClosingSessions()
+	for range 3 {
 		x.idle(time.Second)
 		cycles(1)
 	}
+	stopClosing()
 	if got := requestsAt(leader, "/acquire") - before; got > 0 {
 		x.Fatalf("%d occasional locks went to the leader", got)
 	}

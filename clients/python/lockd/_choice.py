@@ -12,9 +12,9 @@ AVOID = 10.0  # how long a node that has failed is asked only after the others
 BUSY_REQUESTS = 32  # that many within BUSY_WINDOW make a client busy for BUSY_TIME
 BUSY_WINDOW = 4.0
 BUSY_TIME = 10.0
-SLOW_REQUESTS = 5  # so do that many slow ones in a row; one lock takes up to four, with the close of an unused session
+SLOW_REQUESTS = 7  # so do that many slow ones in a row; one lock takes up to six, with the close of an unused session
 SLOW_TIME = 0.1  # a request that takes longer is slow
-SLOW_PAUSE = 0.1  # requests are in a row if there is less time between them
+SLOW_PAUSE = 0.4  # requests are in a row if there is less time between them
 FIRST_DIAL = 0.5  # how long a new client waits for a TCP connection while other nodes are untried
 
 

@@ -10,11 +10,11 @@ const BUSY_WINDOW_MS = 4000;
 const BUSY_MS = 10_000;
 /**
  * So do that many in a row that each take more than SLOW_MS, with less than SLOW_PAUSE_MS between them.
- * One lock takes up to three requests.
+ * One lock takes up to five requests.
  */
-const SLOW_REQUESTS = 5;
+const SLOW_REQUESTS = 7;
 const SLOW_MS = 100;
-const SLOW_PAUSE_MS = 100;
+const SLOW_PAUSE_MS = 400;
 /** How long a new client waits for a TCP connection while other nodes are untried. */
 const FIRST_DIAL_MS = 500;
 

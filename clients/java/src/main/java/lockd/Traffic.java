@@ -11,11 +11,11 @@ final class Traffic {
     private static final long BUSY_MS = 10_000;
     /**
      * So do that many in a row that each take more than SLOW_MS, with less than SLOW_PAUSE_MS between them. One lock
-     * takes up to three requests.
+     * takes up to five requests.
      */
-    private static final int SLOW_REQUESTS = 5;
+    private static final int SLOW_REQUESTS = 7;
     private static final long SLOW_MS = 100;
-    private static final long SLOW_PAUSE_MS = 100;
+    private static final long SLOW_PAUSE_MS = 400;
 
     /** How many slow requests came in a row, and when the last counted response came. */
     private record Streak(int length, long respondedAt) { }
