@@ -20,7 +20,7 @@ var acceptances = []acceptance{
 	},
 	{
 		"0.7.0", "far-node,none", "Python|TypeScript|Java",
-		map[figure]float64{cycleRate: 4, triesTime: 3, connections: 6},
+		map[figure]float64{triesTime: 3, connections: 6},
 		"A client leaves a far follower only after seven slow requests.",
 	},
 	{

@@ -257,10 +257,13 @@ func (g *group) startLoners() {
 	}
 }
 
-// loopLoners records the rate of the slowest of them.
-func (g *group) loopLoners() {
+// loopLoners records the rate of the slowest of them. They first loop for warmUp.
+func (g *group) loopLoners(warmUp time.Duration) {
 	var rates []float64
 	for _, loner := range g.loners {
+		for began := time.Now(); time.Since(began) < warmUp; {
+			g.cycle(loner)
+		}
 		began, cycles := time.Now(), 0.0
 		for ; time.Since(began) < 4*time.Second; cycles++ {
 			g.cycle(loner)

@@ -164,7 +164,11 @@ func (r *round) measure() map[subject]pair {
 	r.together((*group).startNewcomers)
 	r.together((*group).tryFirstLocks)
 	if hasLoners {
-		r.together((*group).loopLoners)
+		var warmUp time.Duration
+		if r.site.farNode > 0 { // the seven slow requests after which a client leaves that node take up to 5 s
+			warmUp = 6 * time.Second
+		}
+		r.together(func(g *group) { g.loopLoners(warmUp) })
 	}
 	values := make(map[subject]pair)
 	for i := 0; i < len(r.groups); i += 2 {
