@@ -80,8 +80,10 @@ func (p *program) checkConfig(ctx context.Context, n *node) error {
 		return err
 	}
 	warnings = append(warnings, n.checkCertificateNames(), n.certificate.CheckExpiry(expiryWarning))
-	if n.dir.IsInUse() {
-		warnings = append(warnings, service.Obstacles(ctx, ownSockets(c))...)
+	if identity != nil && n.dir.IsInUse() {
+		if socket, err := findNodeOf(ctx, c, identity); err == nil {
+			warnings = append(warnings, service.Obstacles(ctx, socket)...)
+		}
 	}
 	if err := p.checkAsServiceUser(n, identity != nil); err != nil {
 		return err
@@ -92,10 +94,7 @@ func (p *program) checkConfig(ctx context.Context, n *node) error {
 	}
 	fmt.Fprintf(p.stdout, "member:         %s\nclients:        %s (listens on %s)\nother nodes:    %s (listens on %s)\n",
 		member, c.Client.URL, c.Client.Listen, c.Peer.Advertise, c.Peer.Listen)
-	if host.IsForeign(c.Peer.Advertise) {
-		warnings = append(warnings, fmt.Errorf("no interface of this machine has the address of --peer-advertise %s: "+
-			"that works only if a router forwards it", c.Peer.Advertise))
-	}
+	warnings = append(warnings, findDoubts(ctx, c)...)
 	for _, warning := range warnings {
 		if warning != nil {
 			fmt.Fprintln(p.stdout, "Warning:", warning)
@@ -103,6 +102,18 @@ func (p *program) checkConfig(ctx context.Context, n *node) error {
 	}
 	fmt.Fprintln(p.stdout, "The settings are valid.")
 	return nil
+}
+
+// findDoubts returns warnings about settings that may be intended. The addresses must be resolved.
+func findDoubts(ctx context.Context, c *config.Config) (doubts []error) {
+	for _, doubt := range c.Doubts {
+		doubts = append(doubts, errors.New(doubt))
+	}
+	if host.IsForeign(c.Peer.Advertise) {
+		doubts = append(doubts, fmt.Errorf("no interface of this machine has the address of --peer-advertise %s: "+
+			"that works only if a router forwards it", c.Peer.Advertise))
+	}
+	return append(doubts, host.FindLoopback(ctx, c)...)
 }
 
 // checkAsServiceUser checks the files again as the user of the installed service, because root can read

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -96,10 +95,11 @@ func (p *program) setupCommand(command *cli.Command, write func(*cli.Context, *e
 		if err != nil {
 			return err
 		}
-		n.dir.Force = c.Bool("force")
+		n.dir.Force, n.dir.HasForceFlag = c.Bool("force"), true
 		if err := write(c, n.dir); err != nil {
 			return err
 		}
+		p.warnOfLoopback(c.Context, n)
 		return p.start(c.Context, n)
 	}
 	return command
@@ -160,43 +160,6 @@ func tokenOptions(c *cli.Context) enroll.TokenOptions {
 		options.Jumps = new(c.Uint64("jumps"))
 	}
 	return options
-}
-
-func (p *program) restartCommand() *cli.Command {
-	loader := &config.Loader{Installation: p.installation}
-	return &cli.Command{
-		Name: "restart",
-		Usage: "restart the running node once the others can continue without it; " +
-			"exit code 75 if they cannot within a minute, or up to four on slow disks",
-		Flags: loader.Flags(), OnUsageError: onUsageError,
-		Action: func(c *cli.Context) error {
-			n, err := p.load(c, loader)
-			if err != nil {
-				return err
-			}
-			sockets := n.config.SocketPaths()
-			if c.IsSet("data-dir") {
-				sockets = ownSockets(n.config)
-			}
-			var checkCertificate func() error
-			if n.config.Source.Installed || c.IsSet("config") { // the node will read that file, too
-				if err := p.checkBeforeRestart(c.Context, n.config); err != nil {
-					return err
-				}
-				checkCertificate = n.checkCertificate
-			}
-			return p.service.Restart(c.Context, n.config, sockets, checkCertificate)
-		},
-	}
-}
-
-// ownSockets returns the possible sockets of the node that runs in the data directory of c, the likeliest first.
-func ownSockets(c *config.Config) []string {
-	sockets := c.SocketPaths()
-	if !c.Source.Installed {
-		slices.Reverse(sockets) // the installed socket may be that of another node
-	}
-	return sockets
 }
 
 // printKey is the command key.

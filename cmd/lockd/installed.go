@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -45,7 +47,7 @@ func (p *program) loadToServe(c *cli.Context, loader *config.Loader) (*node, err
 		member = installed.DataDir
 	}
 	switch {
-	case !datadir.Exists(file) || !datadir.Exists(filepath.Join(member, datadir.IdentityFile)):
+	case !datadir.Exists(file) || !hasMember(member):
 	case !c.IsSet("data-dir"):
 		return nil, fmt.Errorf("%w: this machine is a member, with its data in %s, and this command would run another "+
 			"node in %s. To run the member with flags, add --config %s. For another node, give --data-dir",
@@ -56,23 +58,57 @@ func (p *program) loadToServe(c *cli.Context, loader *config.Loader) (*node, err
 	return n, nil
 }
 
-// followInstalledFile deals with the flags --name and --peer-advertise of a set-up command, if the
-// installed file contradicts them. The service gets no flags, so it would refuse the new directory, or
-// advertise another address than the command has checked and printed.
-func (p *program) followInstalledFile(c *config.Config, hasName, hasAddress bool) error {
+// followInstalledFile deals with the flags and variables of a set-up command that starts the service. The
+// service gets neither, unless the operator has added them to its unit. So it would refuse the new
+// directory, use another one, or advertise another address than the command has checked and printed.
+func (p *program) followInstalledFile(c *config.Config) error {
 	installed, file := p.installedConfig(), p.installation.ConfigFile
 	if installed == nil {
 		return nil
 	}
-	if hasName && installed.NameGiven && installed.Name != c.Name {
+	if slices.Contains(c.Source.Flags, "name") && installed.NameGiven && installed.Name != c.Name {
 		return fmt.Errorf("%w: --name is %s, but the service reads the name %s in %s: correct one of them",
 			config.ErrUsage, c.Name, installed.Name, file)
 	}
-	given := c.Peer.Advertise
+	if hasMember(installed.DataDir) && !hasMember(c.DataDir) {
+		return fmt.Errorf("%w: this command would write to %s, and then start the service, which has its data in %s. "+
+			"For a separate node, give the flag --data-dir, without the installed configuration file",
+			config.ErrUsage, c.DataDir, installed.DataDir)
+	}
+	if unknown := unknownToService(c, installed); len(unknown) > 0 {
+		fmt.Fprintf(p.stdout, "Warning: the service does not get %s from this command. Unless its unit sets the same, "+
+			"write that into %s.\n", strings.Join(unknown, ", "), file)
+	}
+	given, hasAddress := c.Peer.Advertise, slices.Contains(c.Source.Flags, "peer-advertise")
 	if hasAddress && installed.ResolveAddresses(given) == nil && installed.Peer.Advertise != given {
 		fmt.Fprintf(p.stdout, "Warning: the service takes the address %s from %s, so --peer-advertise has no effect. "+
 			"To use %s, set peer-advertise in that file.\n", installed.Peer.Advertise, file, given)
 		c.Peer.Advertise = installed.Peer.Advertise
 	}
 	return nil
+}
+
+// unknownToService returns the flags and variables of c that the service would not follow. The data directory
+// stores the name and the peer address, but the installed file overrides it.
+func unknownToService(c, installed *config.Config) (unknown []string) {
+	isKnown := map[string]bool{
+		"config": true, "data-dir": c.DataDir == installed.DataDir,
+		"name":           !installed.NameGiven || installed.Name == c.Name,
+		"peer-advertise": !installed.Peer.HasAddress() || installed.Peer.Advertise == c.Peer.Advertise,
+	}
+	for _, name := range c.Source.Flags {
+		if !isKnown[name] && name != "peer-advertise" { // that flag has a warning of its own
+			unknown = append(unknown, "--"+name)
+		}
+	}
+	for _, name := range c.Source.Variables {
+		if !isKnown[name] {
+			unknown = append(unknown, config.Variable(name))
+		}
+	}
+	return unknown
+}
+
+func hasMember(dataDir string) bool {
+	return datadir.Exists(filepath.Join(dataDir, datadir.IdentityFile))
 }

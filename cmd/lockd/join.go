@@ -75,9 +75,11 @@ func (p *program) join(ctx context.Context, n *node, address, token string) erro
 			newcomer, err = n.dir.Join(ctx, address, token)
 		}
 	}
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
+	}
+	p.warnOfLoopback(ctx, n)
+	switch {
 	case newcomer == nil:
 		return p.start(ctx, n)
 	case p.service.Manages(n.config):

@@ -30,15 +30,13 @@ type node struct {
 
 // load reads and checks the configuration and the certificate. It starts nothing and writes nothing.
 func (p *program) load(c *cli.Context, loader *config.Loader) (*node, error) {
-	// Load sets the flags, too.
-	hasName, hasAddress := c.IsSet("name"), c.IsSet("peer-advertise")
 	settings, err := loader.Load(c, p.env)
 	if err != nil {
 		return nil, err
 	}
 	loader.LogWarnings(p.log)
 	if loader.Setup && p.service.Manages(settings) {
-		if err := p.followInstalledFile(settings, hasName, hasAddress); err != nil {
+		if err := p.followInstalledFile(settings); err != nil {
 			return nil, err
 		}
 	}
@@ -76,6 +74,15 @@ func (n *node) checkCertificateNames() error {
 		return fmt.Errorf("%w; %s", err, daemon.CertificateRemedy)
 	}
 	return nil
+}
+
+// warnOfLoopback is for the set-up of the service, whose log the operator does not see.
+func (p *program) warnOfLoopback(ctx context.Context, n *node) {
+	if p.service.Manages(n.config) {
+		for _, err := range host.FindLoopback(ctx, n.config) {
+			fmt.Fprintln(p.stdout, "Warning:", err)
+		}
+	}
 }
 
 // start starts the node as the installed service if there is one. Otherwise it serves in this process.

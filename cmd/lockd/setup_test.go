@@ -208,3 +208,17 @@ func TestANameThatEndsLikeAnIDIsRefusedForThat(t *testing.T) {
 	lockd(t, exitUsage, "must not end in a dash and 8 digits", "check-config", "--name", "vm-20240117")
 	lockd(t, exitUsage, "Write: vm20240117", "check-config", "--initial-cluster", "vm-20240117=10.0.0.1:7411")
 }
+
+func TestFlagsBeforeTheCommandAreFollowedRefusedOrReported(t *testing.T) {
+	dir := memberDir(t)
+	lockd(t, exitUsage, `--data-dir has no effect before "recover"`, "--data-dir", dir, "recover")
+	lockd(t, exitUsage, "Without it, this command uses", "--data-dir", dir, "set-aside", "--data-dir", t.TempDir())
+	lockd(t, exitOK, `--name has no effect before "check-config"`,
+		append([]string{"--name=n7", "check-config", "--data-dir", t.TempDir()}, freePorts(t)...)...)
+	lockd(t, exitOK, "that was the data of n2, not of n3", "--data-dir", dir, "set-aside", "--name=n3")
+}
+
+func TestCheckConfigWarnsIfNoOtherMachineCanUseTheNode(t *testing.T) {
+	args := append([]string{"check-config", "--data-dir", t.TempDir()}, freePorts(t)...)
+	lockd(t, exitOK, "Warning: no other machine can use this node", args...)
+}

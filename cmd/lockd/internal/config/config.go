@@ -39,6 +39,8 @@ type Config struct {
 	Source    Source
 	// Warnings describe parts of the configuration file that probably do not do what the operator meant.
 	Warnings []string
+	// Doubts are warnings about settings that may be intended, so check-config accepts them.
+	Doubts []string
 }
 
 // ClientPort configures the port on which the node serves clients.
@@ -72,12 +74,16 @@ type Snapshots struct {
 // Source says where a configuration came from.
 type Source struct {
 	Installation Installation
+	// File is the path of the configuration file, if there is one.
+	File string
 	// Installed is true if the configuration file is that of Installation.
 	Installed bool
 	// WithoutFlags is true if lockd has read that file because it was started without flags.
 	WithoutFlags bool
 	// Args are the flags with which lockd loads the same configuration again.
 	Args []string
+	// Flags and Variables name the settings that the command line and the environment have given.
+	Flags, Variables []string
 	// origins has the settings that came from a variable or from the file.
 	origins map[string]origin
 }

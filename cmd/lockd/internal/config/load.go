@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -34,18 +35,19 @@ type Loader struct {
 func (l *Loader) Load(c *cli.Context, env []string) (*Config, error) {
 	err := l.read(c, env)
 	if err == nil {
-		err = l.check()
+		err = cmp.Or(l.check(), l.checkFlagsBeforeCommand(c))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUsage, l.config.Source.locate(err))
 	}
+	l.doubtPaths(c)
 	return &l.config, nil
 }
 
 // LogWarnings writes the warnings of the loaded configuration to log, whatever --log-level is.
 func (l *Loader) LogWarnings(log io.Writer) {
 	logger := hclog.New(&hclog.LoggerOptions{Name: "lockd", Output: log, JSONFormat: l.config.LogJSON})
-	for _, warning := range l.config.Warnings {
+	for _, warning := range slices.Concat(l.config.Warnings, l.config.Doubts) {
 		logger.Warn(warning)
 	}
 }
@@ -59,9 +61,13 @@ func (l *Loader) read(c *cli.Context, env []string) error {
 		return fmt.Errorf("unexpected argument %q: only flags are allowed here. "+
 			"To take locks or to see the cluster, use lockctl", c.Args().First())
 	}
+	if err := l.adoptFlagsBeforeCommand(c); err != nil {
+		return err
+	}
 	// Variables and the file set flags, too. Only now can those on the command line be told from them.
 	given := slices.DeleteFunc(c.LocalFlagNames(), func(name string) bool { return !slices.Contains(l.settings, name) })
 	l.config.Source = Source{Installation: l.Installation, Args: arguments(c, given), origins: map[string]origin{}}
+	l.config.Source.Flags = slices.Clone(given)
 	if err := l.setFromEnv(c, env); err != nil {
 		return err
 	}
@@ -109,6 +115,6 @@ func (l *Loader) useInstalledFile(given []string) error {
 		return fmt.Errorf("the service reads %s and would not know --%s: write that setting into the file, "+
 			"or give --data-dir for a separate node", installed, given[0])
 	}
-	source.Installed = l.file == installed
+	source.File, source.Installed = l.file, l.file == installed
 	return nil
 }

@@ -44,6 +44,11 @@ func (s *Source) locate(err error) error {
 	}
 }
 
+// Variable returns the name of the environment variable for a setting.
+func Variable(setting string) string {
+	return "LOCKD_" + strings.ToUpper(strings.ReplaceAll(setting, "-", "_"))
+}
+
 // setFromEnv sets each setting that has no value yet from its variable. An empty variable counts as not
 // given.
 func (l *Loader) setFromEnv(c *cli.Context, env []string) error {
@@ -53,9 +58,15 @@ func (l *Loader) setFromEnv(c *cli.Context, env []string) error {
 		variables[name] = value
 	}
 	for _, flag := range l.settings {
-		variable := "LOCKD_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
+		variable := Variable(flag)
+		if variables[variable] != "" && !c.IsSet(flag) {
+			l.config.Source.Variables = append(l.config.Source.Variables, flag)
+		}
 		if err := l.set(c, flag, variables[variable], origin{place: variable}); err != nil {
 			return err
+		}
+		if joined := Variable(strings.ReplaceAll(flag, "-", "")); joined != variable && variables[joined] != "" {
+			l.doubt("%s is not a setting, and has no effect: write %s", joined, variable)
 		}
 	}
 	return nil

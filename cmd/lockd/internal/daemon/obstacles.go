@@ -3,10 +3,12 @@ package daemon
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/url"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -109,7 +111,20 @@ func (d *daemon) findObstacles(ctx context.Context) []cluster.Obstacle {
 		trying.Go(func() { found[2*i+1] = d.tryClientPort(ctx, id) })
 	}
 	trying.Wait()
-	return append(slices.Concat(found...), d.checkNextStart()...)
+	return slices.Concat(slices.Concat(found...), d.checkNextStart(), d.checkOwnAddresses(ctx))
+}
+
+// checkOwnAddresses returns why no other machine can connect to the addresses that this node advertises. The
+// kind of these obstacles lets 'lockd restart' proceed, which is how the operator applies the remedy.
+func (d *daemon) checkOwnAddresses(ctx context.Context) (found []cluster.Obstacle) {
+	if err := host.CheckAdvertised(d.config); err != nil {
+		cause := errors.New(strings.TrimPrefix(err.Error(), config.ErrUsage.Error()+": "))
+		found = append(found, newObstacle(api.ObstacleTask, cause, "correct that, and run `sudo lockd restart` there"))
+	}
+	for _, err := range host.CheckListeners(ctx, d.config, d.listener.Addr().String(), d.peers.Addr()) {
+		found = append(found, newObstacle(api.ObstacleTask, err, host.LoopbackRemedy))
+	}
+	return found
 }
 
 func (d *daemon) tryPeerPort(ctx context.Context, id string) []cluster.Obstacle {

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"lockd/cluster/datadir"
+	"lockd/cmd/lockd/internal/config"
 	"lockd/internal/chans"
 	"lockd/internal/clusterkey"
 	"lockd/internal/memberid"
@@ -23,7 +24,12 @@ import (
 // Before a command founds a cluster, or advises to give data up, it finds out which other nodes run.
 
 // forceAdvice follows a refusal that rests on a node which has not shown a log under the cluster key.
-const forceAdvice = "If that node has nothing to do with these locks, add --force"
+func (d *Dir) forceAdvice() string {
+	if !d.HasForceFlag {
+		return "If that node has nothing to do with these locks, stop it, or run 'lockd init --force'"
+	}
+	return "If that node has nothing to do with these locks, add --force"
+}
 
 // setAsideFirst precedes rejoinAdvice if the directory contains a restore or a recovery that was a mistake.
 const setAsideFirst = "run 'lockd set-aside' here, then "
@@ -74,7 +80,7 @@ func (d *Dir) checkAlone(replies []reply, advice func(reply) string) error {
 			return fmt.Errorf("cannot ask whether a member runs, so nothing was changed: %w", r.err)
 		case errors.Is(r.err, clusterkey.ErrUnknownKey) && !d.Force:
 			return fmt.Errorf("a node with another cluster key answers at %s, so nothing was changed: "+
-				"compare the key files, then %s. %s", r.address, advice(r), forceAdvice)
+				"compare the key files, then %s. %s", r.address, advice(r), d.forceAdvice())
 		case r.ClusterID != "" && r.HasBegun:
 			return fmt.Errorf("%s answers at %s, so nothing was changed: %s", r.ID, r.address, advice(r))
 		}
@@ -83,9 +89,9 @@ func (d *Dir) checkAlone(replies []reply, advice func(reply) string) error {
 }
 
 // checkNoCluster returns an error if this machine, which has no data, belongs to a cluster that still runs.
-// It asks the members that the configuration lists, and listens for members that miss this one. advice is
-// the next step in that case.
-func (d *Dir) checkNoCluster(ctx context.Context, advice string) error {
+// It asks the members that the configuration lists, and listens at the address listen for members that miss
+// this one. advice is the next step in that case.
+func (d *Dir) checkNoCluster(ctx context.Context, listen, advice string) error {
 	c := d.config
 	id, idErr := memberid.New(c.Name, rand.Reader)
 	keys, err := clusterkey.ReadFile(c.KeyPath())
@@ -95,7 +101,7 @@ func (d *Dir) checkNoCluster(ctx context.Context, advice string) error {
 	if err := cmp.Or(idErr, err); err != nil {
 		return err
 	}
-	port, err := d.listenWithoutCluster(id, c.Peer.Listen, keys)
+	port, err := d.listenWithoutCluster(id, listen, keys)
 	if err != nil {
 		return err
 	}
@@ -104,20 +110,39 @@ func (d *Dir) checkNoCluster(ctx context.Context, advice string) error {
 	if err := cmp.Or(err, d.checkAlone(replies, func(reply) string { return advice })); err != nil {
 		return err
 	}
-	if canBeCalled := !strings.HasSuffix(c.Peer.Listen, ":0"); canBeCalled && !d.Force {
+	if canBeCalled := !strings.HasSuffix(listen, ":0"); canBeCalled && !d.Force {
 		if !chans.Sleep(ctx, listenTime) {
 			return errInterrupted
 		}
 		if callers := port.Outsiders(); len(callers) > 0 {
 			return fmt.Errorf("%s is contacting this machine as a member of its cluster. "+
 				"A second cluster would grant the same locks, so nothing was changed: %s. %s",
-				callers[len(callers)-1], advice, forceAdvice)
+				callers[len(callers)-1], advice, d.forceAdvice())
 		}
 	}
 	for _, r := range replies {
 		if r.err != nil && r.address != c.Peer.Advertise {
 			fmt.Fprintf(d.stdout, "WARNING: the listed member at %s does not answer. If it has data, this is a second "+
 				"cluster: stop this node, and run 'lockd set-aside' here.\n", r.address)
+		}
+	}
+	return nil
+}
+
+// checkFirstStart is checkNoCluster for a node that starts with an empty directory, and would create a cluster
+// of one. A throw-away node skips the check, because tests start many and each would wait for listenTime.
+func (d *Dir) checkFirstStart(ctx context.Context) error {
+	c := d.config
+	mayBeMember := c.NameGiven || c.Source.File != "" || len(c.Peer.Contacts) > 0 || c.IsExposed()
+	advice := fmt.Sprintf("%s is empty: mount the volume that has the data. If it is lost, %s",
+		c.DataDir, d.rejoinAdvice())
+	switch {
+	case d.isAddressGiven && (mayBeMember || c.Socket == ""):
+		return d.checkNoCluster(ctx, c.Peer.Listen, advice)
+	case mayBeMember: // init or join has chosen the member's address, and stored it in the directory
+		err := d.checkNoCluster(ctx, ":"+config.DefaultPeerPort, advice)
+		if !errors.Is(err, syscall.EADDRINUSE) { // members would call that other node
+			return err
 		}
 	}
 	return nil

@@ -110,6 +110,9 @@ func (d *Dir) newIdentity(ctx context.Context, last *datadir.Identity, decide De
 	case c.Source.Installed && len(c.Peer.Founders) <= 1:
 		return nil, noCluster
 	case len(c.Peer.Founders) <= 1:
+		if err := d.checkFirstStart(ctx); err != nil {
+			return nil, err
+		}
 		return d.foundAlone(datadir.Identity{Cluster: clusterid.New()})
 	}
 	keys, err := readKeyFile(c.ClusterKey, "")

@@ -12,6 +12,7 @@ import (
 
 	"lockd/cluster/datadir"
 	"lockd/cmd/lockd/internal/host"
+	"lockd/internal/memberid"
 	"lockd/internal/setaside"
 )
 
@@ -28,8 +29,9 @@ var nodeFiles = []string{
 func (d *Dir) SetAside(ctx context.Context) error {
 	dir := d.config.DataDir
 	var others census
+	member := d.config.Name
 	if identity, _ := datadir.ReadIdentity(dir); identity != nil && identity.HasLog { // a damaged one is moved, too
-		others = d.takeCensus(ctx, identity)
+		others, member = d.takeCensus(ctx, identity), memberid.Name(identity.ID)
 	}
 	if ctx.Err() != nil {
 		return errInterrupted
@@ -71,6 +73,10 @@ func (d *Dir) SetAside(ctx context.Context) error {
 		fmt.Fprintf(d.stdout, "These stay in %s: %s.\n", dir, strings.Join(rest, ", "))
 	}
 	undo := fmt.Sprintf(`undo this and start the node: sudo sh -c 'mv "%s"/* "%s"'`, folder, dir)
+	if d.config.NameGiven && d.config.Name != member { // the configuration may be that of the next member already
+		fmt.Fprintf(d.stdout, "Warning: that was the data of %s, not of %s. If you meant another directory, %s\n",
+			member, d.config.Name, undo)
+	}
 	switch {
 	case others.needsMember():
 		fmt.Fprintf(d.stdout, "WARNING: without this data, the running members (%s) are not a majority. Unless you "+

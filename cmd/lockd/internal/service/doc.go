@@ -6,7 +6,8 @@
 // privileges.
 //
 // Service.Restart is the command 'lockd restart', which does not cost the cluster its majority. It is a
-// client of the node, on the Unix socket. A lock in the cluster makes nodes restart one after the other.
+// client of the node, on the Unix socket that FindNode selects. A lock in the cluster makes nodes
+// restart one after the other.
 //
 // Newcomer.Await asks /readyz at the node's client port, so the node may run in this process or as the
 // service. Start reading at Service.

@@ -17,10 +17,10 @@ import (
 // trialPoll is the time between two looks whether the members have tried new connections.
 const trialPoll = 30 * time.Millisecond
 
-// Obstacles returns what would fail a new connection of the node that listens on the first live one of sockets,
-// except for its certificate. It returns nothing if no node answers.
-func Obstacles(ctx context.Context, sockets []string) []error {
-	node, err := connect(sockets)
+// Obstacles returns what would fail a new connection of the node at socket, except for its certificate. It
+// returns nothing if no node answers.
+func Obstacles(ctx context.Context, socket string) []error {
+	node, err := connect(socket)
 	if err != nil {
 		return nil
 	}

@@ -12,9 +12,7 @@ import (
 
 	"lockd/api"
 	"lockd/client"
-	"lockd/cmd/lockd/internal/config"
 	"lockd/internal/chans"
-	"lockd/internal/unixsocket"
 )
 
 const (
@@ -48,16 +46,14 @@ var ErrNotRestarted = errors.New("not restarted, and the old process is still ru
 // statusAdvice follows a wait for a leader.
 const statusAdvice = "'lockctl status' says what is wrong, and what to do"
 
-// Restart restarts the node that listens on the first live one of sockets, once the others can go on
-// without it. It returns nil when the node serves again, and reports on Stdout for what it waits. systemd
-// restarts the node if it manages the configuration c. Otherwise the node restarts itself.
+// Restart restarts the node at socket, once the others can go on without it. It returns nil when the node
+// serves again, and reports on Stdout for what it waits. systemd restarts the node if isService is true.
+// Otherwise the node restarts itself.
 //
 // It also waits while new connections would fail. checkCertificate judges the certificate with which the node
 // will start. If it is nil, the running node does.
-func (s *Service) Restart(
-	ctx context.Context, c *config.Config, sockets []string, checkCertificate func() error,
-) error {
-	node, err := connect(sockets)
+func (s *Service) Restart(ctx context.Context, socket string, isService bool, checkCertificate func() error) error {
+	node, err := connect(socket)
 	if err != nil {
 		return err
 	}
@@ -97,7 +93,7 @@ func (s *Service) Restart(
 	}); err != nil {
 		return fmt.Errorf("%w: %w", ErrNotRestarted, err)
 	}
-	if s.Manages(c) {
+	if isService {
 		err = s.systemctl("restart")
 	} else {
 		_, err = node.Restart(ctx)
@@ -111,20 +107,6 @@ func (s *Service) Restart(
 	}
 	_, err = fmt.Fprintln(s.Stdout, "The node has restarted and is serving.")
 	return err
-}
-
-// connect returns a client of the first of the Unix sockets that accepts a connection.
-func connect(sockets []string) (*client.Client, error) {
-	var failed error
-	for _, path := range sockets {
-		conn, err := unixsocket.Dial(context.Background(), path)
-		if err == nil {
-			_ = conn.Close() // nothing was sent
-			return client.New(client.Config{Addrs: []string{"unix:" + path}, PlainHTTP: true})
-		}
-		failed = errors.Join(failed, err)
-	}
-	return nil, fmt.Errorf("found no running node: start it, use sudo, or name its --socket: %w", failed)
 }
 
 // slowestSync returns the longest time of an fsync among the members, up to maxRestartSync.

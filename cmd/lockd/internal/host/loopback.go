@@ -1,0 +1,74 @@
+package host
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"net/url"
+
+	"lockd/cmd/lockd/internal/config"
+)
+
+// LoopbackRemedy follows an error of CheckListeners.
+const LoopbackRemedy = "leave the host out of that setting, as in :7410, or give an IP address of the network"
+
+// FindLoopback returns the reasons why no other machine could use a node with the configuration c. The addresses
+// must be resolved.
+func FindLoopback(ctx context.Context, c *config.Config) (found []error) {
+	if config.IsLoopback(clientAddress(c)) {
+		found = append(found, fmt.Errorf("no other machine can use this node, because its clients are sent to %s. "+
+			"If others need it, give listen and peer-advertise an address of the network", c.Client.URL))
+	}
+	for _, err := range CheckListeners(ctx, c, resolveListener(c.Client.Listen), resolveListener(c.Peer.Listen)) {
+		found = append(found, fmt.Errorf("%w; %s", err, LoopbackRemedy))
+	}
+	return found
+}
+
+// resolveListener returns the IP:PORT on which a listener at address would listen, or "".
+func resolveListener(address string) string {
+	resolved, err := net.ResolveTCPAddr("tcp", address)
+	if err != nil {
+		return ""
+	}
+	return resolved.String()
+}
+
+// CheckListeners returns an error for each port of c that is advertised to other machines, but open only on
+// loopback. That is the result of a machine's own name on Debian, where it resolves to 127.0.1.1. clients and
+// peers are the IP:PORT of the listeners.
+func CheckListeners(ctx context.Context, c *config.Config, clients, peers string) (found []error) {
+	for _, port := range []struct{ flag, listen, bound, advertised string }{
+		{"listen", c.Client.Listen, clients, clientAddress(c)},
+		{"peer-listen", c.Peer.Listen, peers, c.Peer.Advertise},
+	} {
+		if isClosedToOthers(ctx, port.bound, port.advertised) {
+			found = append(found, fmt.Errorf("no other machine can connect to %s, because %s %s opens only %s, on loopback",
+				port.advertised, port.flag, port.listen, port.bound))
+		}
+	}
+	return found
+}
+
+func isClosedToOthers(ctx context.Context, bound, advertised string) bool {
+	if !config.IsLoopback(bound) || config.IsLoopback(advertised) {
+		return false
+	}
+	// A proxy on this machine may forward another port, or the same port of another address.
+	_, port, _ := net.SplitHostPort(advertised)
+	if _, own, _ := net.SplitHostPort(bound); own != port {
+		return false
+	}
+	source, err := Reach(ctx, advertised)
+	return err != nil || source.IsLoopback()
+}
+
+// clientAddress returns the host and the port of the client URL.
+func clientAddress(c *config.Config) string {
+	u, err := url.Parse(c.Client.URL)
+	if err != nil {
+		return ""
+	}
+	return net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme]))
+}

@@ -1,0 +1,115 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"lockd/cluster/datadir"
+	"lockd/cmd/lockd/internal/config"
+	"lockd/cmd/lockd/internal/host"
+	"lockd/cmd/lockd/internal/service"
+	"lockd/internal/memberid"
+)
+
+func (p *program) restartCommand() *cli.Command {
+	loader := &config.Loader{Installation: p.installation}
+	return &cli.Command{
+		Name: "restart",
+		Usage: "restart the running node once the others can continue without it; " +
+			"exit code 75 if they cannot within a minute, or up to four on slow disks",
+		Flags: loader.Flags(), OnUsageError: onUsageError,
+		Action: func(c *cli.Context) error {
+			n, err := p.load(c, loader)
+			if err != nil {
+				return err
+			}
+			return p.restart(c.Context, n)
+		},
+	}
+}
+
+func (p *program) restart(ctx context.Context, n *node) error {
+	c, installed := n.config, p.installedConfig()
+	socket, err := findNamedNode(ctx, n, installed)
+	if err != nil {
+		return err
+	}
+	// A variable may name another node, although lockd has read the installed file.
+	isOtherNode := c.Source.Installed && !isInstalledNode(ctx, socket, installed)
+	var checkCertificate func() error
+	if c.Source.File != "" && !isOtherNode { // the node will read that file, too
+		if err := p.checkBeforeRestart(ctx, c); err != nil {
+			return err
+		}
+		checkCertificate = n.checkCertificate
+	}
+	for _, name := range c.Source.Flags {
+		if !slices.Contains([]string{"config", "data-dir", "socket", "name"}, name) {
+			fmt.Fprintf(p.stdout, "Warning: the node restarts with its own flags, so --%s has no effect.\n", name)
+		}
+	}
+	return p.service.Restart(ctx, socket, p.service.Manages(c) && !isOtherNode, checkCertificate)
+}
+
+// findNamedNode returns the socket of the node that the operator has named. Several nodes may run on this
+// machine, and any of them may have the installed socket.
+func findNamedNode(ctx context.Context, n *node, installed *config.Config) (socket string, err error) {
+	c := n.config
+	if !namesDirectory(c, installed) {
+		if !slices.Contains(slices.Concat(c.Source.Flags, c.Source.Variables), "name") {
+			return service.FindNode(ctx, c.SocketPaths(), nil)
+		}
+		return service.FindNode(ctx, c.SocketPaths(), func(id string) bool { return memberid.Name(id) == c.Name })
+	}
+	identity, err := datadir.ReadIdentity(c.DataDir)
+	switch {
+	case err != nil:
+		return "", err
+	case identity == nil:
+		return "", fmt.Errorf("%s has no data of a node, so nothing was restarted: correct --data-dir", c.DataDir)
+	case c.NameGiven && c.Name != memberid.Name(identity.ID):
+		return "", fmt.Errorf("%s has the data of %s, not of %s, so nothing was restarted: correct --name or --data-dir",
+			c.DataDir, memberid.Name(identity.ID), c.Name)
+	case !n.dir.IsInUse():
+		return "", fmt.Errorf("found no running node: start it. No process uses %s", c.DataDir)
+	}
+	return findNodeOf(ctx, c, identity)
+}
+
+// namesDirectory reports whether the operator has selected a node by its data directory, and not left that to
+// the installed file.
+func namesDirectory(c, installed *config.Config) bool {
+	if c.Source.Installed {
+		return installed == nil || c.DataDir != installed.DataDir
+	}
+	if c.Socket != "" && !filepath.IsAbs(c.DataDir) && !datadir.Exists(c.DataDir) {
+		return false // the node may have started in another working directory
+	}
+	return c.Source.File != "" || slices.Contains(slices.Concat(c.Source.Flags, c.Source.Variables), "data-dir")
+}
+
+// findNodeOf returns the socket of the node with that identity, which runs in the data directory of c.
+func findNodeOf(ctx context.Context, c *config.Config, identity *datadir.Identity) (socket string, err error) {
+	sockets := c.SocketPaths()
+	slices.Reverse(sockets) // only this node can have the one in its directory
+	return service.FindNode(ctx, sockets, func(id string) bool { return id == identity.ID })
+}
+
+// isInstalledNode reports whether the node at socket has the socket or the data of the installed file. Its unit
+// may override one of them.
+func isInstalledNode(ctx context.Context, socket string, installed *config.Config) bool {
+	isThatSocket := func(path string) bool { return host.IsSameFile(path, socket) }
+	if installed == nil || slices.ContainsFunc(installed.SocketPaths(), isThatSocket) {
+		return true
+	}
+	identity, err := datadir.ReadIdentity(installed.DataDir)
+	if err != nil || identity == nil {
+		return false
+	}
+	_, err = service.FindNode(ctx, []string{socket}, func(id string) bool { return id == identity.ID })
+	return err == nil
+}
