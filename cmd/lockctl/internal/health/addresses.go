@@ -5,6 +5,8 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -118,6 +120,28 @@ func findAddressProblems(
 		found = append(found, outdated)
 	}
 	return found
+}
+
+// findLoopback returns a warning about the members whose client URL leads to loopback, or "". A caller who has
+// named such a URL of a cluster on one machine knows that.
+func findLoopback(given []string, s *api.Status) string {
+	var names []string
+	for _, m := range s.Members {
+		isKnown := slices.ContainsFunc(given, isLoopback) && isLoopback("//"+m.PeerAddr)
+		if isLoopback(m.ClientURL) && !isKnown {
+			names = append(names, m.ID)
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("warning: no other machine can use %s, whose clients are sent to a loopback address",
+		strings.Join(names, ", "))
+}
+
+func isLoopback(address string) bool {
+	u, err := url.Parse(address)
+	return err == nil && (u.Hostname() == "localhost" || net.ParseIP(u.Hostname()).IsLoopback())
 }
 
 // findObstacles returns what the members know to fail a new connection, now or within the time ahead.

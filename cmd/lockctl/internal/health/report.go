@@ -28,6 +28,8 @@ type Report struct {
 	RoundTripMS int64  `json:"round_trip_ms"`
 	StalledMS   int64  `json:"stalled_ms"`
 
+	// loopback is a warning that leaves the state as it is, because a local cluster may be intended.
+	loopback   string
 	catchingUp bool
 	limits     Thresholds
 	serving    bool
@@ -46,6 +48,7 @@ func (h *Report) Check(ctx context.Context, cluster *client.Client, config clien
 	}
 	if err == nil && !h.serving {
 		h.add(findAddressProblems(ctx, cluster, config, s)...)
+		h.loopback = findLoopback(cluster.Addrs(), s)
 	}
 	return err
 }
@@ -63,6 +66,11 @@ func (h *Report) Finish(ctx context.Context, out *render.Printer, failure error)
 	text := strings.Join(h.Problems, "; ")
 	if text == "" {
 		text = fmt.Sprintf("leader %s in term %d, %d of %d voters healthy", h.Leader, h.Term, h.Healthy, h.Voters)
+	}
+	if h.loopback != "" && out.Format == render.FormatJSON {
+		out.Say("%s", h.loopback)
+	} else if h.loopback != "" {
+		text += "; " + h.loopback
 	}
 	return h.print(out, h, text, h.figures())
 }
