@@ -143,6 +143,26 @@ func (a *app) connect(c *cli.Context, change func(*client.Config)) (*client.Clie
 	if c.Duration("timeout") <= 0 {
 		return nil, exit.Usagef("--timeout %v: choose a positive duration", c.Duration("timeout"))
 	}
+	config := configFromFlags(c)
+	if change != nil {
+		change(&config)
+	}
+	if len(config.Addrs) == 0 && config.Credentials == "" && config.TokenFile == "" {
+		switch path, err := a.findSocket(c); {
+		case err == nil:
+			config.Addrs = []string{"unix:" + path}
+		case exit.Code(c.Context, err) == exit.Denied:
+			a.socketDenied = true
+		}
+	}
+	a.warnOfOverriddenCredentials(c, config)
+	a.config = config
+	a.isUnconfigured = len(config.Addrs) == 0 && config.Credentials == ""
+	return client.New(config)
+}
+
+// configFromFlags returns the configuration that the flags and the environment give.
+func configFromFlags(c *cli.Context) client.Config {
 	config := client.ConfigFromEnv()
 	config.Logger = slog.New(slog.DiscardHandler)
 	config.PlainHTTP = true // a WebSocket does not pay for a few requests
@@ -155,20 +175,7 @@ func (a *app) connect(c *cli.Context, change func(*client.Config)) (*client.Clie
 			*field = c.String(flag)
 		}
 	}
-	if change != nil {
-		change(&config)
-	}
-	if len(config.Addrs) == 0 && config.Credentials == "" && config.TokenFile == "" {
-		switch path, err := a.findSocket(c); {
-		case err == nil:
-			config.Addrs = []string{"unix:" + path}
-		case exit.Code(c.Context, err) == exit.Denied:
-			a.socketDenied = true
-		}
-	}
-	a.config = config
-	a.isUnconfigured = len(config.Addrs) == 0 && config.Credentials == ""
-	return client.New(config)
+	return config
 }
 
 // request is what a command that asks the cluster needs: its flags, its arguments and

@@ -21,7 +21,7 @@ func CheckTrust(ctx context.Context, c *api.Credentials) error {
 		config.RootCAs = x509.NewCertPool()
 		config.RootCAs.AppendCertsFromPEM([]byte(c.CA))
 	}
-	transport := &http.Transport{TLSClientConfig: config, Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
+	transport := newTransport(config)
 	defer transport.CloseIdleConnections()
 	errs := make([]error, len(c.Addresses))
 	var trying sync.WaitGroup
@@ -34,17 +34,25 @@ func CheckTrust(ctx context.Context, c *api.Credentials) error {
 	return errors.Join(errs...)
 }
 
+func newTransport(config *tls.Config) *http.Transport {
+	return &http.Transport{TLSClientConfig: config, Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
+}
+
 func checkCertificate(ctx context.Context, transport *http.Transport, address string) error {
+	if rejected, ok := errors.AsType[*tls.CertificateVerificationError](handshake(ctx, transport, address)); ok {
+		return fmt.Errorf("%s: %w", address, rejected.Err)
+	}
+	return nil
+}
+
+func handshake(ctx context.Context, transport *http.Transport, address string) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address+"/livez", nil)
 	if err != nil {
-		return nil
+		return err
 	}
 	response, err := transport.RoundTrip(request)
 	if err == nil {
 		_ = response.Body.Close() // only the handshake matters
 	}
-	if rejected, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return fmt.Errorf("%s: %w", address, rejected.Err)
-	}
-	return nil
+	return err
 }

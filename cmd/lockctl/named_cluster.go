@@ -1,0 +1,141 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"lockd/api"
+	"lockd/client"
+	"lockd/cmd/lockctl/internal/credentials"
+	"lockd/cmd/lockctl/internal/exit"
+)
+
+// compareTimeout limits each attempt to find out which cluster an address belongs to.
+const compareTimeout = 2 * time.Second
+
+var errOtherCluster = errors.New("it names another cluster")
+
+// checkNamedCluster returns an error unless --addr and --credentials name the cluster of r, which is connected to
+// a Unix socket. A variable may be left over from other work, so it only causes a warning.
+func (a *app) checkNamedCluster(ctx context.Context, r *request) error {
+	socket, source := a.config.Addrs[0], r.String("credentials")
+	addrs := slices.DeleteFunc(client.SplitAddrs(r.String("addr")), func(addr string) bool { return addr == socket })
+	if len(addrs) == 0 && source == "" {
+		if r.String("addr")+r.String("socket") == "" {
+			a.warnOfIgnoredVariable(ctx, r)
+		}
+		return nil
+	}
+	status, err := r.cluster.Status(ctx)
+	if err != nil {
+		return err
+	}
+	flag := "--credentials"
+	if source != "" {
+		err = a.compareCredentials(ctx, r, status)
+	}
+	if err == nil && len(addrs) > 0 {
+		flag, err = "--addr", compareAddresses(ctx, r, status, addrs)
+	}
+	if err == nil {
+		return nil
+	}
+	if !errors.Is(err, errOtherCluster) {
+		err = fmt.Errorf("it may name another cluster: %w", err)
+	}
+	return exit.With(exit.Refused, fmt.Errorf("this command works only on the cluster of this machine, at %s, "+
+		"and cannot follow %s, because %w\nNothing was changed. Run it on a member of the cluster that you mean, "+
+		"and without %[2]s", socket, flag, err))
+}
+
+// compareCredentials returns nil if --credentials belongs to the local cluster, which has that status. A restored
+// copy accepts the same tokens, and two clusters may share a key, so neither is enough alone.
+func (a *app) compareCredentials(ctx context.Context, r *request, local *api.Status) error {
+	content, err := credentials.Read(r.String("credentials"))
+	if err != nil {
+		return err
+	}
+	_, err = a.accessWith(ctx, r.cluster, r.String("credentials"))
+	hasToken, hasCA := exit.Code(ctx, err) != exit.Denied, credentials.HasCAOf(content, local)
+	if !hasToken && !hasCA {
+		return errOtherCluster
+	}
+	if r.String("addr") != "" { // it overrides the addresses
+		return nil
+	}
+	err = compareAddresses(ctx, r, local, content.Addresses)
+	if hasToken && hasCA && !errors.Is(err, errOtherCluster) { // the members may have moved since
+		return nil
+	}
+	return err
+}
+
+// compareAddresses returns nil if addrs lead to the local cluster, which has that status.
+func compareAddresses(ctx context.Context, r *request, local *api.Status, addrs []string) error {
+	if credentials.NamesMember(ctx, addrs, local) {
+		return nil
+	}
+	// They may be those of a load balancer.
+	authority, _ := r.cluster.ClientAuthority(ctx) // without it, only the status can tell
+	config := configFromFlags(r.Context)
+	config.Addrs = addrs
+	named, err := statusWith(ctx, config)
+	if err != nil {
+		ctx, cancel := context.WithTimeout(ctx, compareTimeout)
+		defer cancel()
+		if credentials.IsSignedBy(ctx, addrs, authority) {
+			return nil
+		}
+		return err
+	}
+	for _, m := range named.Members {
+		if slices.ContainsFunc(local.Members, func(own api.Member) bool { return own.MemberID == m.MemberID }) {
+			return nil
+		}
+	}
+	return errOtherCluster
+}
+
+func statusWith(ctx context.Context, config client.Config) (*api.Status, error) {
+	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
+	defer cancel()
+	cluster, err := client.New(config)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = cluster.Close(ctx) }() // it has no session that could fail to end
+	return cluster.Status(ctx)
+}
+
+// warnOfIgnoredVariable warns if the variable that selects the cluster of other commands names no local member.
+func (a *app) warnOfIgnoredVariable(ctx context.Context, r *request) {
+	variable, addrs := "LOCKD_ADDR", client.SplitAddrs(a.env.Get("LOCKD_ADDR"))
+	if source := a.env.Get("LOCKD_CREDENTIALS"); len(addrs) == 0 && source != "" {
+		if content, err := credentials.Read(source); err == nil {
+			variable, addrs = "LOCKD_CREDENTIALS", content.Addresses
+		}
+	}
+	if len(addrs) == 0 || strings.HasPrefix(addrs[0], "unix:") {
+		return
+	}
+	if local, err := r.cluster.Status(ctx); err == nil && !credentials.NamesMember(ctx, addrs, local) {
+		a.out.Say("warning: this command ignores %s, and works on the cluster of this machine, at %s",
+			variable, a.config.Addrs[0])
+	}
+}
+
+// warnOfOverriddenCredentials warns if variables replace both the addresses and the token of --credentials, which
+// then has no say in the choice of the cluster.
+func (a *app) warnOfOverriddenCredentials(c *cli.Context, config client.Config) {
+	hasAddrVariable := c.String("addr") == "" && len(config.Addrs) > 0
+	hasTokenVariable := !c.IsSet("token-file") && config.TokenFile != ""
+	if c.String("credentials") != "" && hasAddrVariable && hasTokenVariable {
+		a.out.Say("warning: LOCKD_ADDR and LOCKD_TOKEN_FILE override --credentials: unset them to use its cluster")
+	}
+}
