@@ -36,6 +36,9 @@ The CA of a tls-cert always comes from --cacert. lockctl warns if FILE does not 
 			if err != nil {
 				return exit.With(exit.Refused, err)
 			}
+			if other := c.String("credentials"); other != "" && other != args[0] {
+				a.out.Say("warning: --credentials has no effect here. The command uses the token in %s", args[0])
+			}
 			cluster, err := a.connect(c, func(config *client.Config) {
 				_, noSocket := a.findSocket(c)
 				isRemote := len(config.Addrs) > 0 && !strings.HasPrefix(config.Addrs[0], "unix:")

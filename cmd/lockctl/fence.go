@@ -140,6 +140,10 @@ func (a *app) fenceOf(c *cli.Context, name string) (*fence.Fence, error) {
 		return nil, exit.Usagef("lockctl fence: --dir is empty")
 	}
 	f := &fence.Fence{Dir: cmp.Or(c.String("dir"), a.env.Get("LOCKD_FENCE_DIR")), Name: name, Out: a.out}
+	if strings.HasPrefix(f.Dir, "~") || strings.HasPrefix(f.Dir, "$") {
+		a.out.Say("warning: lockctl expands neither ~ nor variables, so each working directory has its own %s, "+
+			"and its own tokens. Give an absolute path", f.Dir)
+	}
 	if c.IsSet("wait") {
 		f.WaitUntil = time.Now().Add(c.Duration("wait"))
 	}

@@ -44,14 +44,24 @@ func (a *app) checkNamedCluster(ctx context.Context, r *request) error {
 		flag, err = "--addr", compareAddresses(ctx, r, status, addrs)
 	}
 	if err == nil {
+		a.warnOfStrangers(ctx, status, addrs)
 		return nil
 	}
 	if !errors.Is(err, errOtherCluster) {
 		err = fmt.Errorf("it may name another cluster: %w", err)
 	}
 	return exit.With(exit.Refused, fmt.Errorf("this command works only on the cluster of this machine, at %s, "+
-		"and cannot follow %s, because %w\nNothing was changed. Run it on a member of the cluster that you mean, "+
-		"and without %[2]s", socket, flag, err))
+		"and cannot follow %s, because %w\nNothing was changed. Run it without %[2]s on a member of the cluster that you mean. "+
+		"If this machine has several nodes, name one with --socket", socket, flag, err))
+}
+
+// warnOfStrangers warns if only some of addrs are those of members. The others may be out of date.
+func (a *app) warnOfStrangers(ctx context.Context, local *api.Status, addrs []string) {
+	isMember := func(addr string) bool { return credentials.NamesMember(ctx, []string{addr}, local) }
+	if strangers := slices.DeleteFunc(slices.Clone(addrs), isMember); len(strangers) > 0 && len(strangers) < len(addrs) {
+		a.out.Say("warning: this command works on the cluster of this machine, which has no member at %s",
+			strings.Join(strangers, ", "))
+	}
 }
 
 // compareCredentials returns nil if --credentials belongs to the local cluster, which has that status. A restored
@@ -64,7 +74,7 @@ func (a *app) compareCredentials(ctx context.Context, r *request, local *api.Sta
 	_, err = a.accessWith(ctx, r.cluster, r.String("credentials"))
 	hasToken, hasCA := exit.Code(ctx, err) != exit.Denied, credentials.HasCAOf(content, local)
 	if !hasToken && !hasCA {
-		return errOtherCluster
+		return errors.New("its token does not work here")
 	}
 	if r.String("addr") != "" { // it overrides the addresses
 		return nil
@@ -115,6 +125,10 @@ func statusWith(ctx context.Context, config client.Config) (*api.Status, error) 
 
 // warnOfIgnoredVariable warns if the variable that selects the cluster of other commands names no local member.
 func (a *app) warnOfIgnoredVariable(ctx context.Context, r *request) {
+	if path := a.env.Get("LOCKD_SOCKET"); path != "" && "unix:"+path != a.config.Addrs[0] {
+		a.out.Say("warning: only lockd reads LOCKD_SOCKET. This command uses %s: for another, give --socket",
+			a.config.Addrs[0])
+	}
 	variable, addrs := "LOCKD_ADDR", client.SplitAddrs(a.env.Get("LOCKD_ADDR"))
 	if source := a.env.Get("LOCKD_CREDENTIALS"); len(addrs) == 0 && source != "" {
 		if content, err := credentials.Read(source); err == nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -113,7 +114,7 @@ func findDoubts(ctx context.Context, c *config.Config) (doubts []error) {
 		doubts = append(doubts, fmt.Errorf("no interface of this machine has the address of --peer-advertise %s: "+
 			"that works only if a router forwards it", c.Peer.Advertise))
 	}
-	return append(doubts, host.FindLoopback(ctx, c)...)
+	return slices.Concat(doubts, host.FindLoopback(ctx, c), host.FindOtherPorts(ctx, c))
 }
 
 // checkAsServiceUser checks the files again as the user of the installed service, because root can read

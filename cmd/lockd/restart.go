@@ -60,7 +60,7 @@ func (p *program) restart(ctx context.Context, n *node) error {
 func findNamedNode(ctx context.Context, n *node, installed *config.Config) (socket string, err error) {
 	c := n.config
 	if !namesDirectory(c, installed) {
-		if !slices.Contains(slices.Concat(c.Source.Flags, c.Source.Variables), "name") {
+		if !slices.Contains(c.Source.Given(), "name") {
 			return service.FindNode(ctx, c.SocketPaths(), nil)
 		}
 		return service.FindNode(ctx, c.SocketPaths(), func(id string) bool { return memberid.Name(id) == c.Name })
@@ -70,7 +70,8 @@ func findNamedNode(ctx context.Context, n *node, installed *config.Config) (sock
 	case err != nil:
 		return "", err
 	case identity == nil:
-		return "", fmt.Errorf("%s has no data of a node, so nothing was restarted: correct --data-dir", c.DataDir)
+		return "", fmt.Errorf("%s has no data of a node, so nothing was restarted: "+
+			"give the --data-dir or the --config with which the node runs", c.DataDir)
 	case c.NameGiven && c.Name != memberid.Name(identity.ID):
 		return "", fmt.Errorf("%s has the data of %s, not of %s, so nothing was restarted: correct --name or --data-dir",
 			c.DataDir, memberid.Name(identity.ID), c.Name)
@@ -89,7 +90,7 @@ func namesDirectory(c, installed *config.Config) bool {
 	if c.Socket != "" && !filepath.IsAbs(c.DataDir) && !datadir.Exists(c.DataDir) {
 		return false // the node may have started in another working directory
 	}
-	return c.Source.File != "" || slices.Contains(slices.Concat(c.Source.Flags, c.Source.Variables), "data-dir")
+	return c.Source.File != "" || slices.Contains(c.Source.Given(), "data-dir")
 }
 
 // findNodeOf returns the socket of the node with that identity, which runs in the data directory of c.

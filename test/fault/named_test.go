@@ -8,6 +8,7 @@ const emptiedMember = `n3$ systemctl stop lockd && mv /var/lib/lockd/cluster.jso
 	n3$ printf 'data-dir: /run/empty\n' >/etc/lockd/n3.yaml && guarded lockd --config /etc/lockd/n3.yaml
 	n3$ guarded lockd --data-dir /run/empty --name n3
 	n3$ guarded lockd --data-dir /run/empty --peer-advertise 10.0.0.3:7411
+	n3$ guarded lockd --data-dir /run/empty --log-format json
 	n3$ guarded env LOCKD_PEER_LISTEN=10.0.0.3:7411 lockd --data-dir /run/empty
 	n3$ test -z "$(ls /run/empty)" && mv /run/cluster.json /var/lib/lockd/ && systemctl start lockd
 	n1? lockctl check`
@@ -26,6 +27,9 @@ const membersOfTheOtherCluster = `n1$ other() { refused 'works only on the clust
 	n1$ own() { "$@" 2>said | grep n3 && ! grep . said; }
 	n1$ own lockctl member list --credentials ci.lockd && own lockctl member list --credentials "$(<ci.lockd)"
 	n1$ own lockctl member list --addr https://10.0.0.2:7410 && own lockctl member list --addr https://localhost:7410/
+	n1$ lockctl member list --addr https://10.0.0.1:7510,https://10.0.0.2:7410 2>&1 | grep 'no member at .*:7510'
+	n1$ LOCKD_SOCKET=/run/b/lockd.sock lockctl member list 2>&1 | grep 'only lockd reads LOCKD_SOCKET'
+	n1$ lockctl user refresh ci.lockd --credentials b.lockd 2>&1 | grep 'credentials has no effect'
 	n1$ own lockctl member list --addr '' --credentials '' --socket ''
 	n1$ sed 's/:7410/:7419/g' ci.lockd >moved.lockd && own lockctl member list --credentials moved.lockd
 	n1$ own env LOCKD_CREDENTIALS=ci.lockd lockctl member list
@@ -61,7 +65,11 @@ const ownNameOnDebian = `n4$ echo '127.0.1.1 box' >>/etc/hosts && make install &
 	n4? lockctl check | grep 'OK.*warning: no other machine can use n1'
 	n4$ sed -i 's/^listen: .*/peer-advertise: box:7411/' /etc/lockd/lockd.yaml && lockd restart
 	n4$ lockd check-config >said && ! grep Warning said
-	n4? lockctl check >said && ! grep -i warning said`
+	n4? lockctl check >said && ! grep -i warning said
+	n4$ echo 'advertise: https://10.0.0.4:7419' >>/etc/lockd/lockd.yaml && lockd restart
+	n4$ lockd check-config | grep 'Warning: the node advertises 10.0.0.4:7419, but listens on :7410'
+	n4? lockctl check | grep 'warning: n1 advertises 10.0.0.4:7419, where nothing listens'
+	n4$ lockctl fence --dir '~/fence' x 1 -- true 2>&1 | grep 'warning: .* expands neither'`
 
 func TestOperationsDoWhatWasNamedOrRefuse(t *testing.T) {
 	inMemoryAndParallel(t)

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"lockd/api"
@@ -137,6 +139,31 @@ func findLoopback(given []string, s *api.Status) string {
 	}
 	return fmt.Sprintf("warning: no other machine can use %s, whose clients are sent to a loopback address",
 		strings.Join(names, ", "))
+}
+
+// findClosedPort returns a warning if the node asked through a Unix socket advertises an address that refuses
+// connections, or "". A firewall may still forward those of other machines.
+func findClosedPort(ctx context.Context, given []string, s *api.Status) string {
+	self := slices.IndexFunc(s.Members, func(m api.Member) bool { return m.ID == s.Node })
+	if self < 0 || !strings.HasPrefix(given[0], "unix:") {
+		return ""
+	}
+	addresses := []string{s.Members[self].PeerAddr}
+	if u, err := url.Parse(s.Members[self].ClientURL); err == nil {
+		addresses = append(addresses, net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), u.Scheme)))
+	}
+	ctx, cancel := context.WithTimeout(ctx, noticeTimeout)
+	defer cancel()
+	for _, address := range addresses {
+		conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+		if err == nil {
+			_ = conn.Close() // nothing was sent
+		}
+		if errors.Is(err, syscall.ECONNREFUSED) {
+			return fmt.Sprintf("warning: %s advertises %s, where nothing listens", s.Node, address)
+		}
+	}
+	return ""
 }
 
 func isLoopback(address string) bool {

@@ -28,8 +28,8 @@ type Report struct {
 	RoundTripMS int64  `json:"round_trip_ms"`
 	StalledMS   int64  `json:"stalled_ms"`
 
-	// loopback is a warning that leaves the state as it is, because a local cluster may be intended.
-	loopback   string
+	// doubt is a warning that leaves the state as it is, because its cause may be intended.
+	doubt      string
 	catchingUp bool
 	limits     Thresholds
 	serving    bool
@@ -48,7 +48,10 @@ func (h *Report) Check(ctx context.Context, cluster *client.Client, config clien
 	}
 	if err == nil && !h.serving {
 		h.add(findAddressProblems(ctx, cluster, config, s)...)
-		h.loopback = findLoopback(cluster.Addrs(), s)
+		h.doubt = findLoopback(cluster.Addrs(), s)
+		if h.doubt == "" && h.level == levelOK {
+			h.doubt = findClosedPort(ctx, cluster.Addrs(), s)
+		}
 	}
 	return err
 }
@@ -67,10 +70,10 @@ func (h *Report) Finish(ctx context.Context, out *render.Printer, failure error)
 	if text == "" {
 		text = fmt.Sprintf("leader %s in term %d, %d of %d voters healthy", h.Leader, h.Term, h.Healthy, h.Voters)
 	}
-	if h.loopback != "" && out.Format == render.FormatJSON {
-		out.Say("%s", h.loopback)
-	} else if h.loopback != "" {
-		text += "; " + h.loopback
+	if h.doubt != "" && out.Format == render.FormatJSON {
+		out.Say("%s", h.doubt)
+	} else if h.doubt != "" {
+		text += "; " + h.doubt
 	}
 	return h.print(out, h, text, h.figures())
 }

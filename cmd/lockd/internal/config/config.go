@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/netip"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -87,6 +88,9 @@ type Source struct {
 	// origins has the settings that came from a variable or from the file.
 	origins map[string]origin
 }
+
+// Given returns the settings that the command line or the environment has given.
+func (s *Source) Given() []string { return slices.Concat(s.Flags, s.Variables) }
 
 // Installation says where the packages of lockd keep its files.
 type Installation struct {

@@ -25,7 +25,7 @@ func (l *Loader) doubtPaths(c *cli.Context) {
 			continue
 		}
 		absolute, _ := filepath.Abs(path) // it is only shown
-		isFromFile := source.File != "" && !slices.Contains(slices.Concat(source.Flags, source.Variables), name)
+		isFromFile := source.File != "" && !slices.Contains(source.Given(), name)
 		switch {
 		case strings.HasPrefix(path, "~"), strings.HasPrefix(path, "$"):
 			l.doubt("lockd expands neither ~ nor variables, so %s is %s: write an absolute path", name, absolute)

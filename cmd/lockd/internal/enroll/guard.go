@@ -26,7 +26,7 @@ import (
 // forceAdvice follows a refusal that rests on a node which has not shown a log under the cluster key.
 func (d *Dir) forceAdvice() string {
 	if !d.HasForceFlag {
-		return "If that node has nothing to do with these locks, stop it, or run 'lockd init --force'"
+		return "If that node has nothing to do with these locks, stop it, or give this one another port with --peer-listen"
 	}
 	return "If that node has nothing to do with these locks, add --force"
 }
@@ -130,22 +130,38 @@ func (d *Dir) checkNoCluster(ctx context.Context, listen, advice string) error {
 }
 
 // checkFirstStart is checkNoCluster for a node that starts with an empty directory, and would create a cluster
-// of one. A throw-away node skips the check, because tests start many and each would wait for listenTime.
+// of one.
 func (d *Dir) checkFirstStart(ctx context.Context) error {
 	c := d.config
-	mayBeMember := c.NameGiven || c.Source.File != "" || len(c.Peer.Contacts) > 0 || c.IsExposed()
 	advice := fmt.Sprintf("%s is empty: mount the volume that has the data. If it is lost, %s",
 		c.DataDir, d.rejoinAdvice())
 	switch {
-	case d.isAddressGiven && (mayBeMember || c.Socket == ""):
+	case d.isThrowAway():
+		return nil
+	case d.isAddressGiven:
 		return d.checkNoCluster(ctx, c.Peer.Listen, advice)
-	case mayBeMember: // init or join has chosen the member's address, and stored it in the directory
-		err := d.checkNoCluster(ctx, ":"+config.DefaultPeerPort, advice)
-		if !errors.Is(err, syscall.EADDRINUSE) { // members would call that other node
-			return err
-		}
 	}
-	return nil
+	// init or join may have chosen the member's address, and stored it in the directory.
+	err := d.checkNoCluster(ctx, ":"+config.DefaultPeerPort, advice)
+	if errors.Is(err, syscall.EADDRINUSE) { // members would call that other node
+		return nil
+	}
+	return err
+}
+
+// isThrowAway reports whether the node starts as those of tests and first tries do, which must not wait for
+// listenTime.
+func (d *Dir) isThrowAway() bool {
+	c := d.config
+	switch {
+	case c.NameGiven, c.Source.File != "", len(c.Peer.Contacts) > 0, c.IsExposed():
+		return false
+	case d.isAddressGiven:
+		return c.Socket != ""
+	}
+	// A slow machine may set LOCKD_TIMING_MULTIPLIER for all its nodes.
+	isOther := func(setting string) bool { return setting != "data-dir" && setting != "timing-multiplier" }
+	return !slices.ContainsFunc(c.Source.Given(), isOther)
 }
 
 // rejoinAdvice says how a machine without data gets back into its cluster.

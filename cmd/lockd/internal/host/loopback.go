@@ -11,19 +11,44 @@ import (
 )
 
 // LoopbackRemedy follows an error of CheckListeners.
-const LoopbackRemedy = "leave the host out of that setting, as in :7410, or give an IP address of the network"
+const LoopbackRemedy = "give that setting only the colon and the port, or an IP address of the network"
 
 // FindLoopback returns the reasons why no other machine could use a node with the configuration c. The addresses
 // must be resolved.
 func FindLoopback(ctx context.Context, c *config.Config) (found []error) {
 	if config.IsLoopback(clientAddress(c)) {
 		found = append(found, fmt.Errorf("no other machine can use this node, because its clients are sent to %s. "+
-			"If others need it, give listen and peer-advertise an address of the network", c.Client.URL))
+			"If others need it, give peer-advertise an address of the network, and listen and advertise no other", c.Client.URL))
 	}
 	for _, err := range CheckListeners(ctx, c, resolveListener(c.Client.Listen), resolveListener(c.Peer.Listen)) {
 		found = append(found, fmt.Errorf("%w; %s", err, LoopbackRemedy))
 	}
 	return found
+}
+
+// FindOtherPorts returns a warning for each address that c advertises on this machine with another port than the
+// node's, unless a proxy listens there. The addresses must be resolved.
+func FindOtherPorts(ctx context.Context, c *config.Config) (found []error) {
+	for _, port := range [][2]string{{c.Client.Listen, clientAddress(c)}, {c.Peer.Listen, c.Peer.Advertise}} {
+		listen, advertised := port[0], port[1]
+		if hasSamePort(listen, advertised) {
+			continue
+		}
+		if resolved := resolveListener(advertised); !IsOwn(resolved) && !config.IsLoopback(resolved) {
+			continue
+		}
+		if _, err := Reach(ctx, advertised); err != nil {
+			found = append(found, fmt.Errorf("the node advertises %s, but listens on %s: "+
+				"no other machine can connect, unless a proxy or a firewall forwards that port", advertised, listen))
+		}
+	}
+	return found
+}
+
+func hasSamePort(a, b string) bool {
+	_, first, _ := net.SplitHostPort(a)
+	_, second, _ := net.SplitHostPort(b)
+	return first == second
 }
 
 // resolveListener returns the IP:PORT on which a listener at address would listen, or "".
@@ -56,8 +81,7 @@ func isClosedToOthers(ctx context.Context, bound, advertised string) bool {
 		return false
 	}
 	// A proxy on this machine may forward another port, or the same port of another address.
-	_, port, _ := net.SplitHostPort(advertised)
-	if _, own, _ := net.SplitHostPort(bound); own != port {
+	if !hasSamePort(bound, advertised) {
 		return false
 	}
 	source, err := Reach(ctx, advertised)

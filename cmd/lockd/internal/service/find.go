@@ -9,16 +9,24 @@ import (
 	"lockd/internal/unixsocket"
 )
 
+var errOtherNode = errors.New("another node")
+
 // FindNode returns the first of the Unix sockets at which a node runs whose member id isWanted accepts. If
 // isWanted is nil, any node will do.
 func FindNode(ctx context.Context, sockets []string, isWanted func(id string) bool) (socket string, err error) {
-	var failed error
+	var failed, other error
 	for _, path := range sockets {
 		err := checkNode(ctx, path, isWanted)
 		if err == nil {
 			return path, nil
 		}
+		if errors.Is(err, errOtherNode) {
+			other = err
+		}
 		failed = errors.Join(failed, err)
+	}
+	if other != nil {
+		return "", fmt.Errorf("%w: name the --socket of the node that you mean", other)
 	}
 	return "", fmt.Errorf("found no running node: start it, use sudo, or name its --socket: %w", failed)
 }
@@ -48,7 +56,7 @@ func checkNode(ctx context.Context, socket string, isWanted func(id string) bool
 			return nil
 		}
 	}
-	return fmt.Errorf("%s is the socket of another node, with the name %s", socket, status.Node)
+	return fmt.Errorf("%s is the socket of %w, with the name %s", socket, errOtherNode, status.Node)
 }
 
 func connect(socket string) (*client.Client, error) {
