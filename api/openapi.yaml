@@ -169,6 +169,7 @@ paths:
       tags: [keys]
       operationId: getKey
       summary: Show a key with its first holders and waiting requests
+      description: A request with a body gets 405 if the path is that of a command, such as /v1/keys/acquire.
       parameters:
         - $ref: '#/components/parameters/KeyPath'
         - $ref: '#/components/parameters/After'
@@ -344,6 +345,7 @@ paths:
       tags: [locks]
       operationId: getLock
       summary: Show a reference with its first holders and waiting requests
+      description: A request with a body gets 405 if the path is that of a command, such as /v1/locks/acquire.
       parameters:
         - $ref: '#/components/parameters/RefPath'
         - $ref: '#/components/parameters/After'

@@ -95,6 +95,11 @@ func (r *router) find(method, path string) (found *route, arg string, allowed []
 	return nil, "", slices.Compact(allowed)
 }
 
+// hidesCommand reports whether found reads a name, although a POST to the same path is a command.
+func (r *router) hidesCommand(found *route, path string) bool {
+	return strings.HasSuffix(found.pattern, "...}") && len(r.fixed[strings.TrimRight(path, "/")]) > 0
+}
+
 // takes reports whether a route for the method taken accepts a request with this method.
 func takes(taken, method string) bool {
 	return method == taken || method == http.MethodHead && taken == http.MethodGet

@@ -166,6 +166,9 @@ func (s *Server) dispatch(x *exchange) *api.Problem {
 		if p := s.checkContested(x); p != nil {
 			return p
 		}
+		if s.router.hidesCommand(route, r.URL.EscapedPath()) {
+			return s.serveMistakenRead(x, route, arg)
+		}
 		return s.serve(x, route, arg)
 	case len(allowed) > 0:
 		w.Header().Set("Allow", strings.Join(allowed, ", "))
