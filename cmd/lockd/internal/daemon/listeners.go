@@ -18,7 +18,8 @@ import (
 
 const (
 	// clientGone is the time after which a client counts as gone whose machine answers no packet.
-	clientGone = 30 * time.Second
+	// docs/HTTP.md promises that no copy of a command arrives after 30 s, and the kernel's timers fire late.
+	clientGone = 24 * time.Second
 	// reservedFiles is how many file descriptors clients leave to the node: half of them for
 	// the peer port, and half for its log and snapshots.
 	reservedFiles = 512
