@@ -241,3 +241,19 @@ func Proxy(decide func(next http.Handler, w http.ResponseWriter, r *http.Request
 		return serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { decide(next, w, r) }))
 	}
 }
+
+// Redirects returns the URL of a proxy that sends its callers to the good node, as from http to https.
+func Redirects(t testing.TB, good string) string {
+	return serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		http.Redirect(w, r, good+r.URL.RequestURI(), http.StatusMovedPermanently)
+	}))
+}
+
+// FollowsRedirect returns the URL of a proxy that does to each request what following Redirects does: the good
+// node gets a GET without a body.
+func FollowsRedirect(t testing.TB, good string) string {
+	return Proxy(func(next http.Handler, w http.ResponseWriter, r *http.Request) {
+		r.Method, r.Body, r.ContentLength = http.MethodGet, http.NoBody, 0
+		next.ServeHTTP(w, r)
+	})(t, good)
+}

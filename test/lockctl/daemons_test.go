@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"lockd/test/badnode"
 	"lockd/test/real"
 )
 
@@ -54,6 +55,15 @@ func testAnsible(t *testing.T, page string) {
 	t.Run("page", func(t *testing.T) {
 		runSteps(t, real.Start(t, binaries, 1), slices.Concat(shellSteps(recipeSetUp), startWeb1(t), playbook,
 			readSteps(t, page), shellSteps(`grep -qx '[0-9][0-9]*' ran || echo no token`)))
+	})
+	t.Run("redirect", func(t *testing.T) {
+		c := real.Start(t, binaries, 1)
+		steps := slices.Concat(shellSteps(recipeSetUp), readSection(t, page, "Without lockctl")[:1])
+		for _, front := range []string{badnode.Redirects(t, c.URLs()), badnode.FollowsRedirect(t, c.URLs())} {
+			steps = append(steps, shellCheck("ansible-playbook -i localhost, -c local -e lockd="+front+
+				" http.yml </dev/null 2>&1 | grep -o 'TASK .[a-z]*\\|failed=.'; test ! -e ran", "TASK [uri\nfailed=1\n")...)
+		}
+		runSteps(t, c, steps)
 	})
 	t.Run("cancel", func(t *testing.T) {
 		job := saveAsJob(readSection(t, page, "A whole playbook")[0])

@@ -1,0 +1,39 @@
+package e2e
+
+import (
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+
+	"lockd/api"
+	"lockd/test/badnode"
+	"lockd/test/real"
+)
+
+func TestThePagesProgramsDoNotWorkBehindARedirect(t *testing.T) {
+	t.Parallel()
+	c := real.Start(t, binaries, 1)
+	newCaller(t, c).post(http.StatusOK, "/v1/locks/acquire", api.LockAcquire{Ref: "busy", RunID: "other"})
+	for _, front := range []struct{ url, words string }{
+		{badnode.Redirects(t, c.URLs()), "301|redirected"}, {badnode.FollowsRedirect(t, c.URLs()), "no grant"},
+	} {
+		for _, p := range pagePrograms(t) {
+			h := p.start(t, "busy", front.url)
+			if line, err := h.lines.ReadString('\n'); err == nil {
+				t.Errorf("%s works without the lock: %s", p.name, line)
+			}
+			h.awaitLoss(t, maxGap)
+			if !regexp.MustCompile(front.words).MatchString(h.err.String()) {
+				t.Errorf("%s does not say %q: %s", p.name, front.words, h.err)
+			}
+		}
+		ctl := newTool(t, c)
+		for _, command := range []string{"run -n busy -- echo working", "lock acquire busy --run-id=r"} {
+			args := append([]string{"--addr", front.url, "--timeout", "1s"}, strings.Fields(command)...)
+			if out, err := ctl.command(args...).Output(); err == nil || len(out) > 0 {
+				t.Errorf("lockctl %s: %v: %s", strings.Join(args, " "), err, out)
+			}
+		}
+	}
+}
