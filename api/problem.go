@@ -96,7 +96,7 @@ const (
 	CodeOutcomeUnknown Code = "outcome_unknown"
 	// CodeShuttingDown: The node is stopping. Try another node.
 	CodeShuttingDown Code = "shutting_down"
-	// CodeFrozen: The cluster is restored and not yet thawed, so it grants nothing. A freeze gives occupied instead.
+	// CodeFrozen: The cluster is restored and not yet thawed, or is thawing, so it grants nothing. A freeze gives occupied instead.
 	CodeFrozen Code = "frozen"
 )
 
@@ -152,7 +152,7 @@ var codes = map[Code]codeFacts{
 	CodeInternal:             {500, "The node failed to answer", false, AppliedUnknown},
 	CodeNoLeader:             {503, "No leader is known", true, AppliedNo},
 	CodeOutcomeUnknown:       {503, "The outcome is unknown", false, AppliedUnknown},
-	CodeFrozen:               {503, "The cluster is restored and not yet thawed", true, AppliedNo},
+	CodeFrozen:               {503, "The restored cluster grants no locks yet", true, AppliedNo},
 	CodeShuttingDown:         {503, "The node is shutting down", true, AppliedNo},
 }
 

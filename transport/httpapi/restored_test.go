@@ -42,7 +42,7 @@ func TestAFreezeCanBeSetBeforeTheThawAndOutlastsIt(t *testing.T) {
 		h.freeze("prod", "a")
 		h.freeze("test", "a")
 		h.unfreeze(`"ref":"test"`).is(200)
-		h.acquire(`"ref":"test","run_id":"r"`).is(503).shows("restored and not yet thawed")
+		h.acquire(`"ref":"test","run_id":"r"`).is(503).shows("was restored")
 		h.post("/v1/thaw", `{"now":true}`).is(200)
 		h.until("grant", func() bool { return h.acquire(`"ref":"test","run_id":"r"`).status == 200 })
 		h.acquire(`"ref":"prod/db","run_id":"r"`).is(409).shows("prod is frozen")

@@ -31,8 +31,8 @@ func NoUser(name string) *api.Problem {
 // Frozen refuses a grant or a keepalive after a restore.
 func Frozen() *api.Problem {
 	return api.NewProblem(api.CodeFrozen,
-		"the cluster is restored and not yet thawed, so it neither grants locks nor renews sessions; "+
-			"grants begin once an admin has run `lockctl thaw` and the longest TTL has then passed")
+		"the cluster was restored, and neither grants locks nor renews sessions yet; after `lockctl thaw`, it still "+
+			"waits for the longest TTL. `lockctl status` shows how far it is, and what an admin can do")
 }
 
 // CheckCaller returns the problem of a caller whose API token is not valid any more.
