@@ -123,7 +123,8 @@ function holdNote(job) {
   const hold = job.holders.find((other) => other.run_id);
   if (hold) return note([hold.kept ? "kept by " : "held by ", program(hold)], ownReason(hold));
   const ended = job.holders.find(hasEnded);
-  return ended && note(blockedUntil(ended));
+  const isDone = ended?.min_hold_until && stateOf(job).name === "ok";
+  return ended && note(isDone ? ["done until ", time(ended.min_hold_until)] : blockedUntil(ended));
 }
 
 function due({ due_at, overdue }) {

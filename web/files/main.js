@@ -145,8 +145,10 @@ function notices(isUnreachable) {
     status.leader && nodesDown(status),
     status.leader && !quorum(status).canCommit && [h("b", {}, "Commands wait."),
       " Too few nodes can acknowledge them. ", h("code", {}, "lockctl status"), " says why."],
-    status.frozen && [h("b", {}, "The cluster is restored and not yet thawed."), " It grants no locks. ",
-      status.thawing ? "Grants begin when the longest TTL has expired." : [h("code", {}, "lockctl thaw"), " says what to do."]],
+    status.frozen && !status.thawing && [h("b", {}, "The cluster is restored and not yet thawed."),
+      " It grants no locks. ", h("code", {}, "lockctl thaw"), " says what to do."],
+    status.thawing && [h("b", {}, "The restored cluster is thawing."), " Grants begin when the longest TTL has expired. ",
+      h("code", {}, "lockctl status"), " says how to end that wait."],
     status.members.some((member) => member.table === "differs") &&
       [h("b", {}, "The lock tables of the nodes differ. "), h("code", {}, "lockctl status"), " says what to do."],
   ];

@@ -49,3 +49,18 @@ func TestOldestFirstBeginsWithAHungJob(t *testing.T) {
 	b.sees("dialog", "Its min-hold is cancelled, too, so the job can run again before ")
 	b.look("break-min-hold")
 }
+
+func TestAJobThatHasSucceededReadsAsDone(t *testing.T) {
+	n, b := newPastNode(t, 5*time.Hour), newBrowser(t)
+	for job, failure := range map[string]string{"jobs/good": "", "jobs/bad": "exited with 3"} {
+		n.post("/v1/resources/set", `{"ref":%q,"expect":"26h"}`, job)
+		n.start(job, "cron", `,"min_hold":"12h"`).finish(failure)
+	}
+	n.moveTo(0)
+	b.open(n.url)
+	b.sees(`[data-key="ref jobs"]`, "1 failed · 1 ok")
+	b.look("done-group")
+	b.show("view=jobs")
+	b.sees("#list tbody", "jobs/bad .*failed .*blocked until .* jobs/good .*ok done until ")
+	b.look("done")
+}
