@@ -83,11 +83,11 @@ func (a *app) breakHold(ctx context.Context, c *cli.Context, cluster *client.Cli
 		h := n.CoveredBy[0]
 		return exit.With(exit.Refused, fmt.Errorf("no run holds %s itself, so there is nothing to break. %s%s",
 			render.Name(n.Name), render.Conflict(render.TreeAbove(n.Name, h.Ref), []api.Hold{h.Hold}),
-			advice.Indented(advice.Remedies(ctx, cluster, n.CoveredBy))))
+			advice.Indented(advice.Remedies(ctx, cluster, nil, n.CoveredBy))))
 	}
 	if len(n.Holders) == 0 {
-		return exit.With(exit.Refused, fmt.Errorf("no run holds %s itself, so there is nothing to break; \"lockctl why %s%s\" shows what is in the way",
-			n.Name, n.Kind.Flag(), render.Pasteable(n.Name)))
+		return exit.With(exit.Refused, fmt.Errorf("no run holds %s itself, so there is nothing to break; \"%s\" shows what is in the way",
+			n.Name, render.Command("why "+n.Kind.Flag(), n.Name)))
 	}
 	if err := a.out.SayTable(render.HoldsTable(&locks.Entry{Name: n.Name, HoldersAndWaiters: &api.HoldersAndWaiters{Holders: n.Holders}})); err != nil {
 		return err
@@ -121,10 +121,13 @@ func (a *app) confirmBreak(ctx context.Context, n *locks.Entry, reason string) e
 		}
 		for _, h := range render.Shown(n.Holders) {
 			text += "\n  " + advice.BreakCommand(n, h, reason)
+			if !locks.HasEnded(h) && !h.MinHoldUntil.IsZero() {
+				text += "  # only now: once the job has ended, this lets it run again"
+			}
 		}
 		return exit.Usagef("%s", text)
 	}
-	if n.Holders[0].RunID == "" {
+	if locks.HasEnded(n.Holders[0]) {
 		return a.line.Confirm(ctx, n.Name, "unblock it", "it stays blocked")
 	}
 	return a.line.Confirm(ctx, n.Name, "break it", "nothing was broken")
@@ -161,7 +164,7 @@ func (a *app) sendBreak(
 	}
 	t := &render.Table{Columns: []string{"RESULT", "NAME", "RUN", "TOKEN"}}
 	t.Add(got.Result, n.Name, render.Run(got.RunID), render.Token(got.Token))
-	if slices.ContainsFunc(n.Holders, func(h api.Hold) bool { return h.Token == ask.Token && h.RunID == "" }) {
+	if slices.ContainsFunc(n.Holders, func(h api.Hold) bool { return h.Token == ask.Token && locks.HasEnded(h) }) {
 		t.Reword("RESULT", "unblocked")
 	}
 	return a.out.Print(got, t)

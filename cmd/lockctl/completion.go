@@ -152,7 +152,7 @@ func completeNames(k locks.Kind) candidates {
 }
 
 func heldBy(h api.Hold) string {
-	if h.RunID == "" {
+	if locks.HasEnded(h) {
 		return render.BlockedInBrief(h)
 	}
 	return "held by " + h.RunID

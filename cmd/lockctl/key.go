@@ -43,7 +43,7 @@ func (a *app) keyAcquire() *cli.Command {
 			got, err := a.sendKeyAcquire(ctx, r, keyRequest(r.Context, r.args[0]))
 			stopNotices()
 			if err != nil {
-				return advice.MayBeHeld(err, "key", "release", r.args[0], "--run-id", run)
+				return advice.MayBeHeld(err, []string{"key", "release", "--run-id", run}, r.args[0])
 			}
 			advice.SayPrevious(a.out, got.Key, got.Grant)
 			return a.out.Print(got, keyAcquiredTable(got))

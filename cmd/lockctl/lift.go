@@ -10,7 +10,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"lockd/api"
-	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
@@ -62,7 +61,7 @@ func findLiftable(ctx context.Context, r *request, k locks.Kind, name string) (a
 	user := r.String("user")
 	ofUser := slices.DeleteFunc(slices.Clone(n.Holders), func(h api.Hold) bool {
 		isNamed := h.RunID == cmp.Or(r.String("run-id"), h.RunID) && h.Token == cmp.Or(r.Uint64("token"), h.Token)
-		return h.RunID == "" || !isNamed || cmp.Or(h.User, api.UserNobody) != user
+		return locks.HasEnded(h) || !isNamed || cmp.Or(h.User, api.UserNobody) != user
 	})
 	persistent := slices.DeleteFunc(slices.Clone(ofUser), locks.IsAtWork)
 	why := "no run holds it"
@@ -70,9 +69,9 @@ func findLiftable(ctx context.Context, r *request, k locks.Kind, name string) (a
 	case len(persistent) == 1:
 		return persistent[0], nil
 	case len(persistent) > 1:
-		command := func(h api.Hold) string { return "\n  " + advice.LiftCommand(k, n.Name, h) }
-		return api.Hold{}, exit.Usagef("%s has %d holds on %s: choose one:%s",
-			user, len(persistent), render.Name(n.Name), render.JoinFunc(render.Shown(persistent), "", command))
+		run := func(h api.Hold) string { return "\n  --run-id " + render.Pasteable(h.RunID) }
+		return api.Hold{}, exit.Usagef("%s has %d holds on %s: add one of these:%s",
+			user, len(persistent), render.Name(n.Name), render.JoinFunc(render.Shown(persistent), "", run))
 	case len(ofUser) > 0:
 		why = fmt.Sprintf("run %s is working under it; see \"lockctl break --help\"", ofUser[0].RunID)
 	case len(n.Holders) > 0:

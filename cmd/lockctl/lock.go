@@ -80,11 +80,11 @@ func (a *app) acquireLocks(ctx context.Context, r *request) error {
 		return a.printAcquired(got)
 	}
 	if err := a.printExports(got, &ask); err != nil {
-		release := []string{"lock", "release", "--run-id", ask.RunID}
-		for _, l := range got.Locks {
-			release = append(release, l.Ref)
+		release := func(l api.LockGrant) string {
+			n := &locks.Entry{Kind: locks.Reference, Name: l.Ref}
+			return advice.ReleaseCommand(n, api.Hold{RunID: ask.RunID, Token: l.Token})
 		}
-		return fmt.Errorf("%w\nThe lock is held. This releases it: lockctl %s", err, render.QuotedWords(release))
+		return fmt.Errorf("%w\nThe lock is held. This releases it: %s", err, render.JoinFunc(got.Locks, "; ", release))
 	}
 	return nil
 }
@@ -170,7 +170,7 @@ func (a *app) releaseAsScript(ctx context.Context, r *request, ask api.LockRelea
 	ask.Failed = outcomeOf(r.Context)
 	release := advice.Release{Kind: locks.Reference, Run: ask.RunID, NamesSession: ask.Session != ""}
 	for _, give := range ask.Refs {
-		release.Names = append(release.Names, give.Ref)
+		release.Names = append(release.Names, locks.Clean(give.Ref))
 	}
 	say := a.checkOutcome(ctx, r, release)
 	got, err := sendRelease(ctx, r.cluster, ask)

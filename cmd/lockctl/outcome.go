@@ -71,8 +71,8 @@ func (a *app) checkOutcome(ctx context.Context, r *request, release advice.Relea
 			a.out.Say("%s", note)
 		}
 		if isKept {
-			a.out.Say("the lock stays kept. This releases it: %s",
-				advice.ReleaseCommand(release.Kind, release.Run, release.Names...))
+			steps, _ := advice.Kept(ctx, r.cluster, release.Run, release.Names)
+			a.out.Say("the lock stays kept%s", steps)
 		}
 	}
 }

@@ -162,8 +162,8 @@ the sessions from before. Grants begin when the longest of their TTLs has expire
 		},
 		Action: a.request(0, 1, func(ctx context.Context, r *request) error {
 			if len(r.args) > 0 {
-				return exit.Usagef("%s is for a whole cluster after a restore. To end a freeze: lockctl unfreeze %s",
-					r.Command.HelpName, render.Pasteable(r.args[0]))
+				return exit.Usagef("%s is for a whole cluster after a restore. To end a freeze: %s",
+					r.Command.HelpName, render.Command("unfreeze", r.args[0]))
 			}
 			needsThaw, err := a.showBeforeThaw(ctx, r.cluster)
 			if err != nil || !needsThaw {
@@ -177,7 +177,11 @@ the sessions from before. Grants begin when the longest of their TTLs has expire
 			}
 			ctx, cancel := withTimeout(r.Context.Context, r.Context, 0) // the time to confirm does not count
 			defer cancel()
-			return a.printChange(thaw(ctx, r.cluster, api.Thaw{Now: r.Bool("now"), Force: r.Bool("force")}))
+			err = a.printChange(thaw(ctx, r.cluster, api.Thaw{Now: r.Bool("now"), Force: r.Bool("force")}))
+			if err == nil && !r.Bool("now") {
+				a.out.Say("%s", render.ThawNow)
+			}
+			return err
 		}),
 	}
 }

@@ -37,7 +37,7 @@ func namesTable(names []*locks.Entry) *render.Table {
 		}
 		t.Add(nameCells(n, n.Holders[0], n.HolderCount)...)
 		// A blocked slot is no holder for people, and must not hide a job that is running.
-		held := slices.DeleteFunc(slices.Clone(n.Holders), func(h api.Hold) bool { return h.RunID == "" })
+		held := slices.DeleteFunc(slices.Clone(n.Holders), locks.HasEnded)
 		if blocked := len(n.Holders) - len(held); blocked > 0 {
 			shown := n.Holders[0]
 			if len(held) > 0 {

@@ -329,7 +329,7 @@ func (a *app) showWhatCloses(ctx context.Context, r *request) error {
 		return err
 	}
 	for _, n := range names {
-		n.Holders = slices.DeleteFunc(n.Holders, func(h api.Hold) bool { return h.User != "" || h.RunID == "" })
+		n.Holders = slices.DeleteFunc(n.Holders, func(h api.Hold) bool { return h.User != "" || locks.HasEnded(h) })
 		n.Waiters = slices.DeleteFunc(n.Waiters, func(w api.Wait) bool { return w.User != "" })
 	}
 	sessions.Sessions = slices.DeleteFunc(sessions.Sessions, func(s api.SessionState) bool { return s.User != "" })

@@ -228,8 +228,12 @@ func thawInterrupted(s *scene) {
 	beginAnew(s.T, s.c, s.n1, "recover", "--apply")
 	s.lockctl(s.n1, 2, "restored and not yet thawed", "check")
 	s.interrupt(s.n1, "POST /v1/thaw", binaries.Lockctl(), "thaw")
-	s.lockctl(s.n1, 0, "", "thaw")
-	s.lockctl(s.n1, 0, "grants begin when the longest TTL has expired", "status")
+	s.lockctl(s.n1, 0, "thaw --now", "thaw")
+	s.lockctl(s.n1, 0, "grants begin when the longest TTL has expired. Only if no job", "status")
+	_, said := newTool(s, s.c).run(69, "run", "-n", "--timeout=1s", "--addr="+s.n1.URL, "job", "--", "true")
+	if !strings.Contains(said, "longest TTL") || strings.Contains(said, "not yet thawed") {
+		s.Errorf("after the thaw, a job is told: %s", said)
+	}
 	s.lockctl(s.n1, 0, "", "thaw", "--now")
 }
 

@@ -38,11 +38,11 @@ func TestPatternsPointToTheirTree(t *testing.T) {
 
 func TestAnErrorComesWithTheNextStep(t *testing.T) {
 	for want, err := range map[string]error{
-		"":                                   exit.Silent(exit.Lost),
-		"run: wrong\nTry: lockctl --help":    exit.Usagef("lockctl run: wrong"),
-		"\nIs the cluster running?":          syscall.ECONNREFUSED,
-		"\nThe cluster has no leader.":       errors.Join(client.ErrNoLeader, syscall.ECONNREFUSED),
-		"releases it: lockctl release 'a b'": MayBeHeld(client.ErrOutcomeUnknown, "release", "a b"),
+		"":                                exit.Silent(exit.Lost),
+		"run: wrong\nTry: lockctl --help": exit.Usagef("lockctl run: wrong"),
+		"\nIs the cluster running?":       syscall.ECONNREFUSED,
+		"\nThe cluster has no leader.":    errors.Join(client.ErrNoLeader, syscall.ECONNREFUSED),
+		"it: lockctl release -- 'a b'":    MayBeHeld(client.ErrOutcomeUnknown, []string{"release"}, "a b"),
 	} {
 		if got := Explain(err); !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("%v: %q lacks %q", err, got, want)

@@ -60,16 +60,16 @@ func remedyText(ctx context.Context, cluster *client.Client, p *api.Problem, tre
 			}
 		}
 	}
-	lines := append(UnfreezeRemedies(freezes), Remedies(ctx, cluster, holds)...)
-	const why = "with break permission, --first --reason WHY goes ahead of the queue. This shows the queue: lockctl why "
+	lines := Remedies(ctx, cluster, freezes, holds)
+	const why = "with break permission, --first --reason WHY goes ahead of the queue. This shows the queue: "
 	switch {
 	case len(lines) > 0:
 	case p.Key != "":
-		lines = []string{why + locks.Key.Flag() + render.Pasteable(p.Key)}
+		lines = []string{why + render.Command("why --key", p.Key)}
 	case len(p.Conflicts) > 0:
-		lines = []string{why + render.Pasteable(p.Conflicts[0].Ref)}
+		lines = []string{why + render.Command("why", p.Conflicts[0].Ref)}
 	}
-	return render.JoinFunc(lines, "", func(line string) string { return "\n" + strings.ToUpper(line[:1]) + line[1:] })
+	return sentences(lines)
 }
 
 // queueHint explains, on a new line, why a name has a queue although it looks free.
@@ -153,13 +153,12 @@ func whyKept(ctx context.Context, cluster *client.Client, run string, give api.L
 		return "run " + run + " does not hold it"
 	case slices.ContainsFunc(state.Holders, hasOtherToken) && give.Token != 0:
 		return fmt.Sprintf("run %s holds it with a token other than %d", run, give.Token)
-	case len(state.Holders) > 0 && state.Holders[0].RunID == "":
-		lines := unblockLines(ctx, cluster, locks.Reference.Named(state.Ref, state.Holders[0]))
+	case len(state.Holders) > 0 && locks.HasEnded(state.Holders[0]):
+		lines := Remedies(ctx, cluster, nil, []api.NamedHold{locks.Reference.Named(state.Ref, state.Holders[0])})
 		return render.Conflict("it", state.Holders) + Indented(lines)
 	case len(state.Holders) > 0 && state.Holders[0].Session == "" && isOfAnotherUser(ctx, cluster, state.Holders[0]):
-		h := state.Holders[0]
-		return fmt.Sprintf("run %s belongs to user %s. With break permission, this releases it: %s",
-			h.RunID, cmp.Or(h.User, api.UserNobody), LiftCommand(locks.Reference, state.Ref, h))
+		return fmt.Sprintf("run %s belongs to user %s. With break permission, give \"lockctl release\" --user %[2]s",
+			state.Holders[0].RunID, cmp.Or(state.Holders[0].User, api.UserNobody))
 	case len(state.Holders) > 0 && state.Holders[0].RunID == run:
 		return fmt.Sprintf("run %s belongs to user %s, and only that user can release it; see \"lockctl break --help\"",
 			run, cmp.Or(state.Holders[0].User, api.UserNobody))

@@ -23,7 +23,7 @@ func outdatedBuild(p *api.Problem) string {
 		"  lockctl run --ttl 2m --through %[4]s --reason WHY %[4]s -- CMD\n"+
 		"  lockctl unfreeze %[4]s  # only when the fixed build is waiting\n"+
 		"If the counter has restarted: lockctl lock reset-build-number %[4]s",
-		p.BuildNumber, p.SupersededByBuild, render.Name(p.Ref), render.Pasteable(p.Ref))
+		p.BuildNumber, p.SupersededByBuild, render.Name(p.Ref), render.PasteableRef(p.Ref))
 }
 
 // ownBuildHint is for a job that another one with the same build number has superseded.
@@ -57,8 +57,7 @@ func SaySuccessors(ctx context.Context, cluster *client.Client, out *render.Prin
 	defer cancel()
 	states, err := readLocks(ctx, cluster, refs, isTree)
 	if err != nil {
-		out.Say("warning: cannot tell which jobs will run after this hotfix; see lockctl why %s",
-			render.Pasteable(refs[0]))
+		out.Say("warning: cannot tell which jobs will run after this hotfix; see %s", render.Command("why", refs[0]))
 		return
 	}
 	lines := successorLines(states)

@@ -2,7 +2,7 @@
 // operation, and about a name that does not mean what it seems to. Advice never changes what a command
 // does. A read that only makes a message more exact has a time limit and may fail.
 //
-// Start reading at errors.go, which every error passes. conflicts.go says who is in the way, holds.go
-// writes commands to paste, habits.go knows the words of other tools, patterns.go and kinds.go warn
+// Start reading at errors.go, which every error passes. conflicts.go says who is in the way, steps.go
+// decides which commands remove it, habits.go knows the words of other tools, patterns.go and kinds.go warn
 // about names, and operations.go is for operators. Package exit decides the exit code.
 package advice

@@ -7,6 +7,9 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -187,4 +190,25 @@ func ProfileFailed(err error, node string) error {
 		return fmt.Errorf("%w\nlockd 0.1.0 does not support profiling: upgrade the node", err)
 	}
 	return err
+}
+
+// ProxyHint names, on a new line, the proxy that lies between lockctl and addrs. It is empty if there is none.
+func ProxyHint(addrs []string) string {
+	var proxy *url.URL
+	var hosts []string
+	variable := ""
+	for _, addr := range addrs {
+		node, err := url.Parse(addr)
+		if err != nil {
+			continue
+		}
+		if found, _ := http.ProxyFromEnvironment(&http.Request{URL: node}); found != nil {
+			proxy, hosts, variable = found, append(hosts, node.Hostname()), strings.ToUpper(node.Scheme)+"_PROXY"
+		}
+	}
+	if proxy == nil {
+		return ""
+	}
+	return fmt.Sprintf("\nlockctl reaches the cluster through the proxy %s in %s, which may have failed. "+
+		"NO_PROXY=%s avoids it", proxy.Host, variable, strings.Join(slices.Compact(hosts), ","))
 }

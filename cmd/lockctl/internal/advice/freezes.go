@@ -13,11 +13,6 @@ import (
 	"lockd/cmd/lockctl/internal/render"
 )
 
-// UnfreezeCommand returns the command that removes one freeze.
-func UnfreezeCommand(f api.Freeze) string {
-	return "lockctl " + render.QuotedWords([]string{"unfreeze", f.Ref, "--id", f.ID})
-}
-
 // ThroughFlags returns the flags with which a hotfix passes the freezes.
 func ThroughFlags(freezes []api.Freeze) string {
 	var refs []string
@@ -57,10 +52,9 @@ func NotFrozen(err error, ref string) error {
 	switch {
 	case isTooOld(err):
 		return exit.Usagef("nothing is frozen: %s. Until then, this stops new work once it is granted:\n"+
-			"  lockctl hold %s --tree --first --wait 1h --reason WHY", tooOldForFreezes, render.Pasteable(ref))
+			"  %s", tooOldForFreezes, render.Command("hold", ref, "--tree", "--first", "--wait", "1h", "--reason", "WHY"))
 	case errors.Is(err, client.ErrOutcomeUnknown):
-		return fmt.Errorf("%w\nThe freeze may be in effect. This shows it: lockctl freezes %s",
-			err, render.Pasteable(ref))
+		return fmt.Errorf("%w\nThe freeze may be in effect. This shows it: %s", err, render.Command("freezes", ref))
 	}
 	return err
 }
@@ -121,7 +115,7 @@ func StillRunning(work *api.Work) string {
 
 // WaitsForWork is StillRunning for a person who waits until those jobs have finished.
 func WaitsForWork(ctx context.Context, cluster *client.Client, work *api.Work) string {
-	return StillRunning(work) + Indented(Remedies(ctx, cluster, work.Running))
+	return StillRunning(work) + Indented(Remedies(ctx, cluster, nil, work.Running))
 }
 
 // StillHeld lists the persistent holds of work, after a newline. It is empty if there are none.
@@ -144,9 +138,9 @@ func StillBlocked(ctx context.Context, cluster *client.Client, ref string) (text
 		return "", false, err
 	}
 	lines := freezeLines(list.Freezes) + holdLines(work.Persistent, work.PersistentCount) +
-		Indented(Remedies(ctx, cluster, work.Persistent))
-	if Restored(ctx, cluster) != nil {
-		lines += "\n  the cluster is restored and not yet thawed\n    sudo lockctl thaw"
+		Indented(Remedies(ctx, cluster, nil, work.Persistent))
+	if note := RestoreNote(Restored(ctx, cluster)); note != "" {
+		lines += "\n  " + note
 	}
 	text = render.Name(ref) + " is open"
 	if lines != "" {
@@ -168,6 +162,17 @@ func Restored(ctx context.Context, cluster *client.Client) *api.Status {
 		return nil
 	}
 	return status
+}
+
+// RestoreNote says why the cluster with a result of Restored grants nothing. It is empty for nil.
+func RestoreNote(restored *api.Status) string {
+	switch {
+	case restored == nil:
+		return ""
+	case restored.Thawing:
+		return "the cluster is thawing, and grants no lock until the longest TTL has expired. " + render.ThawNow
+	}
+	return "the cluster is restored, and grants no lock until an admin runs `sudo lockctl thaw`"
 }
 
 // SayFreezes lists the freezes that meet ref, or with "" all, below a heading. Without any, it says nothing.
@@ -201,6 +206,6 @@ func SayOtherFreezes(ctx context.Context, cluster *client.Client, out *render.Pr
 
 // TreeNotLocked is for a person who wanted to stop work with a tree lock on ref, and has not got it.
 func TreeNotLocked(ref, reason string) string {
-	return "nothing is frozen by this command. To stop new work at once: lockctl " +
-		render.QuotedWords([]string{"freeze", ref, "--reason", reason})
+	return "nothing is frozen by this command. To stop new work at once: " +
+		render.Command("freeze", ref, "--reason", reason)
 }

@@ -1,10 +1,10 @@
 package advice
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"lockd/api"
 	"lockd/client"
@@ -12,13 +12,14 @@ import (
 	"lockd/cmd/lockctl/internal/render"
 )
 
-// MayBeHeld adds the command that releases a lock to the error of its acquire, if that may have
-// been granted.
-func MayBeHeld(err error, release ...string) error {
+// MayBeHeld adds the command that releases names to the error of their acquire, if that may have been granted.
+// release is the command with its flags. It has no token, because the grant has not arrived.
+func MayBeHeld(err error, release []string, names ...string) error {
 	if !errors.Is(err, client.ErrOutcomeUnknown) {
 		return err
 	}
-	return fmt.Errorf("%w\nThe lock may be held now. This releases it: lockctl %s", err, render.QuotedWords(release))
+	return fmt.Errorf("%w\nThe lock may be held now. This releases it: lockctl %s",
+		err, render.QuotedWords(slices.Concat(release, []string{"--"}, names)))
 }
 
 // MayHoldReferences is MayBeHeld for the error of ask, which may be for a pool. release is the command
@@ -27,15 +28,16 @@ func MayHoldReferences(err error, ask api.LockAcquire, isNewRun bool, release ..
 	release = append(release, "--run-id", ask.RunID)
 	switch {
 	case ask.Any == 0 && ask.Where == nil:
+		var refs []string
 		for _, want := range ask.Refs {
-			release = append(release, want.Ref)
+			refs = append(refs, want.Ref)
 		}
-		return MayBeHeld(err, release...)
+		return MayBeHeld(err, release, refs...)
 	case isNewRun:
-		return MayBeHeld(err, "runs", "release", ask.RunID)
+		return MayBeHeld(err, []string{"runs", "release"}, ask.RunID)
 	case errors.Is(err, client.ErrOutcomeUnknown): // a release of the whole pool would be refused
-		return fmt.Errorf("%w\nA part of the pool may be held now. This shows which: lockctl runs show %s",
-			err, render.Pasteable(ask.RunID))
+		return fmt.Errorf("%w\nA part of the pool may be held now. This shows which: %s",
+			err, render.Command("runs show", ask.RunID))
 	}
 	return err
 }
@@ -85,45 +87,4 @@ func WhyTaken(ctx context.Context, cluster *client.Client, k locks.Kind, names [
 func SharedTreeLock(ref string) string {
 	return "warning: a shared tree lock on " + render.Name(ref) + " lets in readers, and also jobs with --limit and " +
 		"FleetLock's reboots with a limit above 1. Only an exclusive one, or a freeze, stops those"
-}
-
-// PromoteCommand returns the command that puts one request ahead of the ordinary ones.
-func PromoteCommand(n *locks.Entry, w api.Wait, reason string) string {
-	return fmt.Sprintf("lockctl promote %s%s --request %d --reason %s",
-		n.Kind.Flag(), render.Pasteable(n.Name), w.Request, render.Pasteable(reason))
-}
-
-// ReleaseCommand returns the command with which its user ends a persistent hold.
-func ReleaseCommand(k locks.Kind, run string, names ...string) string {
-	words := []string{"release"}
-	if k == locks.Key {
-		words = []string{"key", "release"}
-	}
-	return "lockctl " + render.QuotedWords(append(append(words, names...), "--run-id", run))
-}
-
-// ReleaseHoldCommand is ReleaseCommand for h alone. It does not stop a retry that has taken the hold over since.
-func ReleaseHoldCommand(n *locks.Entry, h api.Hold) string {
-	group := "lock"
-	if n.Kind == locks.Key {
-		group = "key"
-	}
-	words := []string{group, "release", n.Name, "--run-id", h.RunID, "--token", render.Token(h.Token)}
-	return "lockctl " + render.QuotedWords(words)
-}
-
-// LiftCommand returns the command with which a user who has the rule break ends a persistent hold.
-func LiftCommand(k locks.Kind, name string, h api.Hold) string {
-	return ReleaseCommand(k, h.RunID, name) + " --user " + render.Pasteable(cmp.Or(h.User, api.UserNobody))
-}
-
-// BreakCommand returns the command that breaks one hold.
-func BreakCommand(n *locks.Entry, h api.Hold, reason string) string {
-	return fmt.Sprintf("lockctl break %s%s --token %d --reason %s", n.Kind.Flag(), render.Pasteable(n.Name), h.Token, render.Pasteable(reason))
-}
-
-// RemoveCommand returns the command that takes one request out of the queue.
-func RemoveCommand(n *locks.Entry, w api.Wait, reason string) string {
-	return fmt.Sprintf("lockctl break %s%s --request %d --reason %s",
-		n.Kind.Flag(), render.Pasteable(n.Name), w.Request, render.Pasteable(reason))
 }

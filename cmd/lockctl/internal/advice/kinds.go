@@ -81,7 +81,7 @@ func keyHint(ctx context.Context, cluster *client.Client, name string, s Subject
 		return fmt.Sprintf("keys ignore freezes, so the key %s can still be locked although %s",
 			render.Name(name), render.Freeze(state.Freezes[0]))
 	}
-	isHeld := func(h api.NamedHold) bool { return h.RunID != "" }
+	isHeld := func(h api.NamedHold) bool { return !locks.HasEnded(h.Hold) }
 	if i := slices.IndexFunc(state.CoveredBy, isHeld); i >= 0 {
 		h := state.CoveredBy[i]
 		return fmt.Sprintf("keys ignore tree locks, so the key %s is not covered by the tree %s, which is held by %s",
@@ -90,8 +90,8 @@ func keyHint(ctx context.Context, cluster *client.Client, name string, s Subject
 	if state.HolderCount+state.WaiterCount == 0 {
 		return ""
 	}
-	return fmt.Sprintf("the reference %s is in use, and is a different lock from this key. See: lockctl why %s",
-		render.Name(state.Ref), render.Pasteable(state.Ref))
+	return fmt.Sprintf("the reference %s is in use, and is a different lock from this key. See: %s",
+		render.Name(state.Ref), render.Command("why", state.Ref))
 }
 
 // referenceHint says if the key with the name of a reference is in use or, for a tree, a key below it.
@@ -99,9 +99,8 @@ func referenceHint(ctx context.Context, cluster *client.Client, name string, s S
 	options := s.hintOptions()
 	if s.MayRead(ctx, cluster, api.Name{Key: name}) {
 		if state, err := cluster.KeyGet(ctx, name, options...); err == nil && !locks.OfKey(state).Free() {
-			return fmt.Sprintf(
-				"the key %s is in use, and is a different lock from this reference. See: lockctl why --key %s",
-				render.Name(name), render.Pasteable(name))
+			return fmt.Sprintf("the key %s is in use, and is a different lock from this reference. See: %s",
+				render.Name(name), render.Command("why --key", name))
 		}
 	}
 	if !s.Tree {
@@ -111,6 +110,6 @@ func referenceHint(ctx context.Context, cluster *client.Client, name string, s S
 	if err != nil || len(below.Keys) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("keys ignore tree locks, and the key %s is in use. See: lockctl key list %s",
-		render.Name(below.Keys[0].Key), render.Pasteable(name+"/"))
+	return fmt.Sprintf("keys ignore tree locks, and the key %s is in use. See: %s",
+		render.Name(below.Keys[0].Key), render.Command("key list", name+"/"))
 }

@@ -46,7 +46,7 @@ func SayIfMoreBelow(ctx context.Context, cluster *client.Client, out *render.Pri
 		}
 		if below := nameBelow(ctx, cluster, g.Ref); below != "" {
 			out.Say("warning: without --tree this holds %s alone, and jobs still get %s. To stop the whole tree: "+
-				"lockctl freeze %s --reason WHY", render.Name(g.Ref), render.Name(below), render.Pasteable(g.Ref))
+				"%s", render.Name(g.Ref), render.Name(below), render.Command("freeze", g.Ref, "--reason", "WHY"))
 		}
 	}
 }

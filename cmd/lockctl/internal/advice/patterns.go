@@ -47,7 +47,7 @@ func wildcardNote(name, advice string) string {
 // prefixCommand returns the command line for all names that begin like pattern.
 func prefixCommand(command, pattern string) string {
 	if prefix, _, _ := strings.Cut(pattern, "*"); prefix != "" {
-		command += " " + render.Pasteable(prefix)
+		return render.Command(command, prefix)
 	}
 	return "lockctl " + command
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"lockd/api"
+	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
 
@@ -35,7 +36,7 @@ func SayReplacedFreeze(out *render.Printer, old *api.Freeze, got *api.FreezeAnsw
 
 // SayReplacedHold is SayReplacedFreeze for "hold --extend". An empty reason keeps the old one.
 func SayReplacedHold(out *render.Printer, old api.Hold, got api.LockGrant, reason string) {
-	if old.RunID == "" || old.Session != "" {
+	if locks.HasEnded(old) || old.Session != "" {
 		return
 	}
 	if isShortened(old.EndsAt, got.EndsAt) || old.EndsAt.IsZero() != got.EndsAt.IsZero() {

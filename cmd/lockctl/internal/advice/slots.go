@@ -32,7 +32,7 @@ func BlockedSlots(n *locks.Entry, wanted uint32) string {
 			run, verb, render.Name(n.Name), flag, highest)
 	}
 	for _, h := range n.Holders {
-		if h.RunID != "" && blocks(h.Mode, h.Limit) && !isFull(wanted) {
+		if !locks.HasEnded(h) && blocks(h.Mode, h.Limit) && !isFull(wanted) {
 			return describe(h.RunID, "holds", h.Limit)
 		}
 	}

@@ -49,10 +49,14 @@ func (k Kind) Break(ctx context.Context, cluster *client.Client, name string, to
 	return list.Breaks[i].Ending, true
 }
 
+// HasEnded reports whether a hold belongs to no run any more. It keeps its name blocked for a min-hold or a lock
+// delay.
+func HasEnded(h api.Hold) bool { return h.RunID == "" }
+
 // IsAtWork reports whether a job runs under the hold. Those of Terraform and FleetLock have no session.
 func IsAtWork(h api.Hold) bool {
 	isOfAdapter := h.Client.Name == "terraform" || h.Client.Name == "fleetlock"
-	if isOfAdapter && h.RunID != "" && !h.Kept {
+	if isOfAdapter && !HasEnded(h) && !h.Kept {
 		return true
 	}
 	return h.Session != ""

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"lockd/api"
+	"lockd/cmd/lockctl/internal/locks"
 )
 
 // A hold without a run has ended, and keeps its name blocked for its min-hold or a lock delay. People read
@@ -22,7 +23,7 @@ func BlockedInBrief(h api.Hold) string {
 
 // RewordIfBlocked makes the last row of t look finished if its hold h has ended.
 func (t *Table) RewordIfBlocked(h api.Hold) {
-	if h.RunID != "" {
+	if !locks.HasEnded(h) {
 		return
 	}
 	t.Reword("RUN", "(finished)")

@@ -143,7 +143,7 @@ func HoldsTable(names ...*locks.Entry) *Table {
 }
 
 func (t *Table) addHold(name, state string, h api.Hold) {
-	if h.RunID == "" && state == "holds" {
+	if locks.HasEnded(h) && state == "holds" {
 		t.Add(holdCells(name, "closed", &h, nil)...)
 		t.Reword("STATE", "blocked")
 	} else {

@@ -18,3 +18,6 @@ func Freeze(f api.Freeze) string { return words.Freeze(f) }
 func freezeAsHold(f api.Freeze) *api.Hold {
 	return &api.Hold{RunID: f.ID, HeldMS: f.FrozenMS, Client: f.Client, Reason: f.Reason, User: f.User, EndsAt: f.EndsAt}
 }
+
+// ThawNow follows the news that a restored cluster waits for its old leases.
+const ThawNow = "Only if no job from before the restore is still running, `sudo lockctl thaw --now` ends that wait"

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -26,6 +27,24 @@ func Printable(text string) string {
 
 // QuotedWords returns words as part of a POSIX shell's command line.
 func QuotedWords(words []string) string { return JoinFunc(words, " ", Pasteable) }
+
+// Command returns a line of lockctl for one name, such as "lockctl break NAME --token 7". A name that looks like a
+// flag comes last, after "--".
+func Command(words, name string, flags ...string) string {
+	args := append([]string{name}, flags...)
+	if strings.HasPrefix(name, "-") {
+		args = slices.Concat(flags, []string{"--", name})
+	}
+	return "lockctl " + strings.TrimSpace(words) + " " + QuotedWords(args)
+}
+
+// PasteableRef is Pasteable for a reference that "--" cannot precede. A slash keeps it from looking like a flag.
+func PasteableRef(ref string) string {
+	if strings.HasPrefix(ref, "-") {
+		ref = "/" + ref
+	}
+	return Pasteable(ref)
+}
 
 // Pasteable is ShellQuote for a command line that a person reads before pasting it.
 func Pasteable(text string) string {

@@ -67,7 +67,7 @@ func (x *execution) whyLost(cause error) (because, remedy string) {
 		return "the cluster refused to renew it within --ttl " + ttlText(x.TTL), ""
 	}
 	return fmt.Sprintf("the cluster did not respond for %v", (x.TTL - x.margin()).Round(100*time.Millisecond)),
-		fmt.Sprintf(remedy, "outage")
+		advice.ProxyHint(x.cluster.Addrs()) + fmt.Sprintf(remedy, "outage")
 }
 
 // whyTaken asks the cluster who has taken the lock away. Do not call it while CMD has yet to be stopped.

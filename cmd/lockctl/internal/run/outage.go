@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/render"
 	"lockd/internal/joblease"
 )
@@ -67,9 +68,10 @@ func (x *execution) sayUnreleased(err error, hasSucceeded bool) {
 		text = "the lock could not be released within --ttl " + ttlText(x.TTL) +
 			", because this process was paused or got no processor time"
 	case errors.Is(err, client.ErrLeaseExpired):
-		text = "the lock could not be released, because the cluster did not respond within --ttl " + ttlText(x.TTL)
+		text = "the lock could not be released, because the cluster did not respond within --ttl " + ttlText(x.TTL) +
+			advice.ProxyHint(x.cluster.Addrs())
 	case isCutShort(err):
-		text += "the cluster has not responded"
+		text += "the cluster has not responded" + advice.ProxyHint(x.cluster.Addrs())
 	default:
 		text += render.ErrorText(err)
 	}

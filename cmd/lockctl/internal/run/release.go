@@ -11,7 +11,6 @@ import (
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
-	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
 
@@ -93,18 +92,20 @@ func (x *execution) release(ctx context.Context, f *failure) bool {
 		x.sayUnreleased(err, f == nil)
 	case x.KeepOnFailure > 0 && f != nil && f.counts:
 		x.status.Kept = true
-		x.Out.Say("%s, so %s is kept for %v. A retry with --run-id %s takes it over. "+
-			"This releases it, and would stop such a retry halfway: %s",
-			f.text, render.Name(strings.Join(names, ", ")), x.KeepOnFailure, render.Pasteable(x.RunID),
-			advice.ReleaseCommand(x.Kind, x.RunID, names...))
+		steps, _ := advice.Kept(ctx, x.cluster, x.RunID, names)
+		x.Out.Say("%s, so %s is kept for %v%s", f.text, render.Name(strings.Join(names, ", ")), x.KeepOnFailure,
+			cmp.Or(steps, ". See: "+render.Command("why "+x.Kind.Flag(), names[0])))
 	case f == nil:
 		x.status.released()
 		for _, note := range notes {
 			x.Out.Say("%s", note)
 		}
 	default:
-		x.status.Kept = x.sayIfKeptAgain(ctx, names)
-		if !x.status.Kept {
+		steps, isKeptAgain := advice.Kept(ctx, x.cluster, x.RunID, names) // CMD may have been a retry
+		x.status.Kept = isKeptAgain
+		if isKeptAgain {
+			x.Out.Say("%s stays kept after its earlier failure%s", render.Name(strings.Join(names, ", ")), steps)
+		} else {
 			x.status.released()
 		}
 	}
@@ -115,24 +116,6 @@ func (x *execution) release(ctx context.Context, f *failure) bool {
 func (x *execution) mayMissSuccess() bool {
 	mayInheritThrough := len(x.Env.OuterRuns()) > 0
 	return x.IsHotfix || mayInheritThrough
-}
-
-// sayIfKeptAgain reports whether CMD was a retry, so that an earlier failure still keeps one of the names.
-func (x *execution) sayIfKeptAgain(ctx context.Context, names []string) bool {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), DefaultTimeout)
-	defer cancel()
-	state, err := x.cluster.RunGet(ctx, x.RunID, client.Most(locks.MaxRead))
-	if err != nil {
-		return false
-	}
-	for _, h := range state.Holds {
-		if name := h.Key + h.Ref; h.Kept && h.Failure != "" && slices.Contains(names, name) {
-			x.Out.Say("%s stays kept after its earlier failure. This releases it, and would stop a retry halfway: %s",
-				render.Name(name), advice.ReleaseCommand(x.Kind, x.RunID, name))
-			return true
-		}
-	}
-	return false
 }
 
 // abandon gives up the lock of a CMD that has neither failed nor succeeded, by closing the session. That works

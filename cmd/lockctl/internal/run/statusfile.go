@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"lockd/cmd/lockctl/internal/locks"
@@ -97,9 +98,11 @@ func (s *statusFile) lost(cause error) { s.State, s.Lost = stateLost, cause.Erro
 
 func (s *statusFile) released() { s.ReleasedAt = timestamp() }
 
-// finish sets lockctl's own exit code and the last state.
+// finish sets lockctl's own exit code and the last state. Error gets one line: the first of failure, with the
+// indented ones that continue it. The others are advice for people.
 func (s *statusFile) finish(code int, failure string) {
-	s.ExitCode, s.Error = &code, failure
+	s.ExitCode = &code
+	s.Error, _, _ = strings.Cut(strings.ReplaceAll(failure, "\n  ", " "), "\n")
 	switch {
 	case s.State == stateLost, s.State == stateMaxHold:
 	case s.EndedAt != nil:

@@ -7,7 +7,6 @@ import (
 
 	"lockd/api"
 	"lockd/client"
-	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
@@ -15,18 +14,16 @@ import (
 // This file explains the holds that have ended, and keep their name blocked for a min-hold or a lock delay. They
 // belong to no run, so no request lists them among its blockers.
 
-func hasEnded(h api.Hold) bool { return h.RunID == "" }
-
 // findEndings reads how the last holds have ended, unless each hold in the way has a run. It leaves out what it
 // cannot read.
 func (e *Explanation) findEndings(ctx context.Context, r reader) {
-	if e.State == "free" || slices.ContainsFunc(e.Holders, hasEnded) {
+	if e.State == "free" || slices.ContainsFunc(e.Holders, locks.HasEnded) {
 		if history, err := r.cluster.History(ctx, e.Kind.Name(e.Name), r.options...); err == nil {
 			e.endings = history.Endings
 		}
 	}
 	for _, h := range render.Shown(e.CoveredBy) {
-		if !hasEnded(h.Hold) {
+		if !locks.HasEnded(h.Hold) {
 			continue
 		}
 		if ending, found := locks.Reference.Ending(ctx, r.cluster, h.Ref, h.Token, r.options...); found {
@@ -65,36 +62,12 @@ func (e *Explanation) blockedFacts(h api.Hold) [][2]string {
 	}
 }
 
-// unblockSteps says how to end each min-hold on the name, on a tree above it, or on the resources of a group.
-func (e *Explanation) unblockSteps() (steps []Step) {
-	add := func(n *locks.Entry, h api.Hold) {
-		if hasEnded(h) && !h.MinHoldUntil.IsZero() {
-			command := advice.BreakCommand(n, h, "WHY")
-			steps = append(steps, Step{command, "unblock it now, so that the job can run again"})
-		}
-	}
-	for _, h := range render.Shown(e.Holders) {
-		add(e.Entry, h)
-	}
-	for _, h := range render.Shown(e.CoveredBy) {
-		add(&locks.Entry{Kind: locks.Reference, Name: h.Ref}, h.Hold)
-	}
-	if e.isGroup() {
-		for _, x := range render.Shown(e.Resources.Resources) {
-			if isBlocked(x) {
-				add(&locks.Entry{Kind: locks.Reference, Name: x.Holders[0].Ref}, x.Holders[0].Hold)
-			}
-		}
-	}
-	return slices.Compact(steps)
-}
-
 // blockedNames reads the first ended holds that are in the way of r. It leaves out what it cannot read.
 func blockedNames(ctx context.Context, cluster *client.Client, r *api.RunRequest) (found []api.NamedHold) {
 	add := func(holds ...api.NamedHold) {
 		for _, h := range holds {
 			isListed := slices.ContainsFunc(found, func(other api.NamedHold) bool { return other.Token == h.Token })
-			if hasEnded(h.Hold) && !isListed && len(found) < maxBlockers {
+			if locks.HasEnded(h.Hold) && !isListed && len(found) < maxBlockers {
 				found = append(found, h)
 			}
 		}

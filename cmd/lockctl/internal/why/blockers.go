@@ -69,7 +69,7 @@ func obstacles(ctx context.Context, cluster *client.Client, r *api.RunRequest) (
 		text += slotsText(ctx, cluster, r)
 	}
 	tokens := render.JoinFunc(holds, " ", func(h api.NamedHold) string { return render.Token(h.Token) })
-	text += advice.Indented(advice.Remedies(ctx, cluster, holds))
+	text += advice.Indented(advice.Remedies(ctx, cluster, nil, holds))
 	return text, fmt.Sprint(r.BlockedBy, r.FrozenBy, r.Parked, tokens)
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"lockd/api"
@@ -43,7 +42,7 @@ type Explanation struct {
 	// Circle lists runs that wait for each other, if any. The last one is the first again.
 	Circle []string `json:"circle,omitempty"`
 	// Next lists what you can do.
-	Next []Step `json:"next"`
+	Next []advice.Step `json:"next"`
 
 	// nested are the waiting runs of a Circle that passes through nested runs.
 	nested []*api.RunState
@@ -58,12 +57,6 @@ type TreeRequest struct {
 	Ref   string `json:"ref"`
 	User  string `json:"user,omitempty"`
 	RunID string `json:"run_id"`
-}
-
-// Step is a command to copy.
-type Step struct {
-	Command string `json:"command"`
-	Effect  string `json:"effect"`
 }
 
 // reader reads the cluster for one explanation.
@@ -100,7 +93,7 @@ func Explain(
 		}
 	}
 	switch {
-	case slices.ContainsFunc(n.Holders, func(h api.Hold) bool { return h.RunID != "" }):
+	case slices.ContainsFunc(n.Holders, func(h api.Hold) bool { return !locks.HasEnded(h) }):
 		e.State = "held"
 	case len(n.Holders) > 0:
 		e.State = "delayed"
@@ -136,15 +129,7 @@ func Explain(
 }
 
 // RestoreNote says why a restored cluster grants nothing yet. It is empty for any other cluster.
-func (e *Explanation) RestoreNote() string {
-	switch {
-	case e.restored == nil:
-		return ""
-	case e.restored.Thawing:
-		return "the cluster is thawing, and grants no lock until the longest TTL has expired"
-	}
-	return "the cluster is restored, and grants no lock until an admin runs `sudo lockctl thaw`"
-}
+func (e *Explanation) RestoreNote() string { return advice.RestoreNote(e.restored) }
 
 // isBlockedOnlyByRestore reports whether the name would be free in a thawed cluster.
 func (e *Explanation) isBlockedOnlyByRestore() bool {
@@ -242,94 +227,6 @@ func findPath(runs []*api.RunState, waitsFor func(*api.RunState) []runKey) []run
 	return nil
 }
 
-// Steps lists what can be done.
-func (e *Explanation) Steps() []Step {
-	name := e.Kind.Flag() + render.Pasteable(e.Name)
-	switch take := (Step{"lockctl run " + name + " -- CMD", "take it"}); {
-	case e.isBlockedOnlyByRestore():
-		return []Step{{"lockctl status", "see whether grants have begun"}}
-	case e.isGroup():
-		return append([]Step{
-			{"lockctl run --select " + name + " -- CMD", "get one of them"},
-			{"lockctl resource list " + name, "see all"},
-		}, e.unblockSteps()...)
-	case e.InUseBelow > 0:
-		return []Step{take, {"lockctl list " + render.Pasteable(e.Name+"/"), "see what is in use below it"}}
-	case e.State == "free":
-		return []Step{take}
-	}
-	all := []Step{
-		e.runStep(),
-		{"lockctl watch " + render.Pasteable(e.Name), "see when something happens to it"},
-		{"lockctl history " + name, "see how its last holds ended"},
-	}
-	all = slices.Concat(all, e.freezeSteps(), e.unblockSteps())
-	for _, h := range render.Shown(e.Holders) {
-		if h.Kept {
-			command := advice.ReleaseHoldCommand(e.Entry, h)
-			all = append(all, Step{command, "release it after a repair, as its user"})
-		}
-		if h.Kept && h.User != "" {
-			command := advice.LiftCommand(e.Kind, e.Name, h)
-			all = append(all, Step{command, "release it after a repair, with break permission"})
-		}
-		if !hasEnded(h) {
-			all = append(all, Step{advice.BreakCommand(e.Entry, h, "WHY"), effectOfBreak(h)})
-		}
-	}
-	if len(e.Waiters) > 0 && e.Waiters[0].Request != 0 {
-		w := e.Waiters[0]
-		all = append(all, Step{advice.RemoveCommand(e.Entry, w, "WHY"), "take " + w.RunID + " out of the queue"})
-	}
-	if last := len(e.Waiters) - 1; last > 0 && e.Waiters[last].Request != 0 {
-		w := e.Waiters[last]
-		all = append(all, Step{advice.PromoteCommand(e.Entry, w, "WHY"), "let " + w.RunID + " go first"})
-	}
-	for _, h := range e.CoveredBy {
-		if h.RunID != "" {
-			command := "lockctl runs show " + render.Pasteable(h.RunID)
-			if h.User != "" {
-				command += " --user " + h.User
-			}
-			all = append(all, Step{command, "see the tree lock that covers it"})
-		}
-	}
-	for _, t := range render.Shown(e.Above) {
-		all = append(all, Step{"lockctl why " + render.Pasteable(t.Ref), "see what " + t.RunID + " waits for"})
-	}
-	return all
-}
-
-func effectOfBreak(h api.Hold) string {
-	effect := "take it away from " + h.RunID + ", if no work relies on it"
-	if h.Session != "" {
-		effect = "take it away: " + h.RunID + " stops halfway, and the next may overlap it"
-	}
-	if advice.RunsAtMostOnce(h) {
-		effect += "; this cancels its min-hold, so the job can run again"
-	}
-	return effect
-}
-
-// runStep returns the step that takes a name which is in use.
-func (e *Explanation) runStep() Step {
-	flags, effect := e.Kind.Flag(), fmt.Sprintf("wait for it, in place %d of the queue", e.WaiterCount+1)
-	if e.Limit > 1 {
-		flags += fmt.Sprintf("--limit %d ", e.Limit)
-	}
-	// Without its min-hold, a repeated job would leave the name free for one more attempt.
-	if i := slices.IndexFunc(e.Holders, func(h api.Hold) bool { return !h.MinHoldUntil.IsZero() }); i >= 0 {
-		flags += advice.MinHoldFlags(e.Holders[i]) + " "
-		effect = "run the job once more, when the name is unblocked; that may be at " +
-			render.Time(e.Holders[i].MinHoldUntil)
-	}
-	command := "lockctl run " + flags + render.Pasteable(e.Name) + " -- CMD"
-	if e.HolderCount < int(e.Limit) && e.WaiterCount+len(e.Above)+len(e.CoveredBy)+len(e.Freezes) == 0 {
-		return Step{command, "take a free slot"}
-	}
-	return Step{command, effect}
-}
-
 // hintOtherKind helps somebody who confuses keys and references.
 func (e *Explanation) hintOtherKind(ctx context.Context, r reader) error {
 	other := locks.Key
@@ -344,7 +241,8 @@ func (e *Explanation) hintOtherKind(ctx context.Context, r reader) error {
 		return nil // not every key is a valid reference, and a rule is for one kind
 	}
 	if err == nil && !n.Free() {
-		e.Next = append(e.Next, Step{"lockctl why " + other.Flag() + render.Pasteable(n.Name), "the " + string(other) + " of that name is in use"})
+		effect := "the " + string(other) + " of that name is in use"
+		e.Next = append(e.Next, step(render.Command("why "+other.Flag(), n.Name), effect))
 	}
 	return err
 }

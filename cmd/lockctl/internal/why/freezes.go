@@ -30,18 +30,6 @@ func (e *Explanation) freezeLines() (lines []string) {
 	return lines
 }
 
-// freezeSteps says how to pass or remove the freezes that cover the name.
-func (e *Explanation) freezeSteps() (steps []Step) {
-	if len(e.Freezes) > 0 {
-		hotfix := "lockctl run " + advice.ThroughFlags(e.Freezes) + " --reason WHY " + render.Pasteable(e.Name) + " -- CMD"
-		steps = append(steps, Step{hotfix, "pass as a hotfix"})
-	}
-	for _, f := range e.Freezes {
-		steps = append(steps, Step{advice.UnfreezeCommand(f), "remove the freeze; waiting jobs then start"})
-	}
-	return steps
-}
-
 // frozenText is the part of obstacles for the freezes in the way of r.
 func frozenText(ctx context.Context, cluster *client.Client, r *api.RunRequest) (text string) {
 	var all []api.Freeze
@@ -56,5 +44,5 @@ func frozenText(ctx context.Context, cluster *client.Client, r *api.RunRequest) 
 	if len(all) > 0 && r.Any == 0 { // a pool does better to wait for a device that is not broken
 		text += "\n  for a hotfix, add " + advice.ThroughFlags(all) + " --reason WHY"
 	}
-	return text + advice.Indented(advice.UnfreezeRemedies(all))
+	return text + advice.Indented(advice.Remedies(ctx, cluster, all, nil))
 }

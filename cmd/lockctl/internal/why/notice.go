@@ -50,8 +50,7 @@ func QueueNotice(ctx context.Context, cluster *client.Client, r *api.RunRequest,
 	lines, situation := obstacles(ctx, cluster, r)
 	if r.Position > 1 && r.Request != 0 && wentAhead(r.Attributes, r.PromotedBy, r.Reason) == "" {
 		n := &locks.Entry{Kind: kindOf(r), Name: locks.Requested(r)[0]}
-		lines += "\n  with break permission, this lets it go first: " +
-			advice.PromoteCommand(n, api.Wait{Request: r.Request}, "WHY")
+		lines += advice.Indented(advice.InTheWay{Name: n, Behind: api.Wait{Request: r.Request}}.Lines())
 	}
 	return fmt.Sprintf("waiting for %s, place %d in the queue%s%s", names, r.Position, note, lines),
 		fmt.Sprint(r.Position, " ", situation)

@@ -72,7 +72,7 @@ func (e *Explanation) poolMemberLines() (lines []string) {
 			lines = append(lines, render.Name(state.Ref)+" is out of service, because "+render.Freeze(state.Freezes[0]))
 		case len(holds) == 0:
 			lines = append(lines, name+" is not held")
-		case holds[0].RunID != "" && holds[0].Session == "" && holds[0].Mode == api.Exclusive:
+		case !locks.HasEnded(holds[0]) && holds[0].Session == "" && holds[0].Mode == api.Exclusive:
 			lines = append(lines, fmt.Sprintf("%s is out of service, held by %s", name, render.Hold(holds[0])))
 		default:
 			lines = append(lines, render.Conflict(name, holds))

@@ -66,7 +66,7 @@ func Counts(list *api.ResourceList) string {
 
 // isBlocked reports whether a resource is in use only by holds that have ended.
 func isBlocked(x api.Resource) bool {
-	hasRun := func(h api.NamedHold) bool { return !hasEnded(h.Hold) }
+	hasRun := func(h api.NamedHold) bool { return !locks.HasEnded(h.Hold) }
 	return x.State == api.InUse && len(x.Holders) > 0 && !slices.ContainsFunc(x.Holders, hasRun)
 }
 

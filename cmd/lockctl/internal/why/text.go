@@ -90,7 +90,7 @@ func (e *Explanation) headline(on render.Screen) string {
 	name := string(e.Kind) + " " + render.Name(e.Name)
 	blocked := 0
 	for _, h := range e.Holders {
-		if hasEnded(h) {
+		if locks.HasEnded(h) {
 			blocked++
 		}
 	}
@@ -105,7 +105,7 @@ func (e *Explanation) headline(on render.Screen) string {
 		return name + " is " + on.Paint(render.Green, "free")
 	case e.State == "frozen":
 		return name + " is " + on.Paint(render.Yellow, "frozen")
-	case e.State == "covered" && hasEnded(e.CoveredBy[0].Hold):
+	case e.State == "covered" && locks.HasEnded(e.CoveredBy[0].Hold):
 		return name + " is " + on.Paint(render.Yellow, "blocked") + " with the tree " + render.Name(e.CoveredBy[0].Ref) +
 			", " + render.Blocked(e.CoveredBy[0].Hold)
 	case e.State == "covered":
@@ -131,7 +131,7 @@ func (e *Explanation) headline(on render.Screen) string {
 
 // facts describes one hold.
 func (e *Explanation) facts(h api.Hold) [][2]string {
-	if hasEnded(h) {
+	if locks.HasEnded(h) {
 		return e.blockedFacts(h)
 	}
 	pid, waits, left := "", "", "until its session "+h.Session+" ends"
@@ -211,7 +211,7 @@ func (e *Explanation) aheadLines() (lines []string) {
 		}
 	}
 	for _, h := range e.Holders {
-		if h.First && !h.Kept && h.RunID != "" && len(e.Waiters) > 0 {
+		if h.First && !h.Kept && !locks.HasEnded(h) && len(e.Waiters) > 0 {
 			lines = append(lines, "run "+h.RunID+", which holds it, went first")
 		}
 	}
