@@ -15,8 +15,7 @@ func (silentLink) Send(string, byte, []byte, func([]byte, bool, error)) (func(),
 	return func() {}, nil
 }
 
-// Found by 100 hours of virtual time: a node that was killed gave up a batch that
-// it was just about to send, whose timer was not set yet.
+// A node that stops gives up its batches, including one that it is about to send and whose timer is not set yet.
 func TestABatchCanFailWhileItIsBeingSent(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds: run 'make test LENGTH=long'")

@@ -291,8 +291,8 @@ func BenchmarkKeepaliveAmong100000Sessions(b *testing.B) {
 }
 
 // Callers read the clock before they get their turn, so a call may come with an
-// earlier time than the one before it. Found by the fault suite: what passed
-// between the two was counted twice, and a lock delay ended too early.
+// earlier time than the one before it. If the time between the two counted
+// twice, a lock delay would end too early.
 func TestTimeCountsOnceWhenCallersOvertakeEachOther(t *testing.T) {
 	now := time.Now()
 	k := New(now, time.Second, noTimers)
