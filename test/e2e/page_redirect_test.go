@@ -19,6 +19,7 @@ func TestThePagesProgramsDoNotWorkBehindARedirect(t *testing.T) {
 		{badnode.Redirects(t, c.URLs()), "301|redirected"}, {badnode.FollowsRedirect(t, c.URLs()), "no grant"},
 	} {
 		for _, p := range pagePrograms(t) {
+			p.wait = "5" // a program that takes the redirect for an outage would retry for an hour
 			h := p.start(t, "busy", front.url)
 			if line, err := h.lines.ReadString('\n'); err == nil {
 				t.Errorf("%s works without the lock: %s", p.name, line)
