@@ -120,10 +120,12 @@ func (a *app) confirmBreak(ctx context.Context, n *locks.Entry, reason string) e
 			text = fmt.Sprintf("%s has %d holders: choose one by its token:", n.Name, len(n.Holders))
 		}
 		for _, h := range render.Shown(n.Holders) {
-			text += "\n  " + advice.BreakCommand(n, h, reason)
-			if !locks.HasEnded(h) && !h.MinHoldUntil.IsZero() {
-				text += "  # only now: once the job has ended, this lets it run again"
+			if locks.HasEnded(h) || h.MinHoldUntil.IsZero() {
+				text += "\n  " + advice.BreakCommand(n, h, reason)
+				continue
 			}
+			text += fmt.Sprintf("\n  for run %s, add --token %d, but only now: after the job has ended, that lets it "+
+				"run again", h.RunID, h.Token)
 		}
 		return exit.Usagef("%s", text)
 	}

@@ -119,6 +119,9 @@ func (p *paste) atOnce(command string) {
 	output, code := p.sh(command)
 	after := p.state()
 	asks := code == 64 && strings.Contains(output, "no terminal to ask") && after == before
+	if asks && strings.Contains(output, "--reason WHY") {
+		p.Errorf("%s suggests a command that would unblock the name later: %s", command, output)
+	}
 	if !asks && (code != 0 || after == before) {
 		p.Errorf("%s: exit code %d, and %q became %q: %s", command, code, before, after, output)
 	}

@@ -157,8 +157,10 @@ func whyKept(ctx context.Context, cluster *client.Client, run string, give api.L
 		lines := Remedies(ctx, cluster, nil, []api.NamedHold{locks.Reference.Named(state.Ref, state.Holders[0])})
 		return render.Conflict("it", state.Holders) + Indented(lines)
 	case len(state.Holders) > 0 && state.Holders[0].Session == "" && isOfAnotherUser(ctx, cluster, state.Holders[0]):
-		return fmt.Sprintf("run %s belongs to user %s. With break permission, give \"lockctl release\" --user %[2]s",
-			state.Holders[0].RunID, cmp.Or(state.Holders[0].User, api.UserNobody))
+		h := state.Holders[0]
+		user := cmp.Or(h.User, api.UserNobody)
+		return fmt.Sprintf("run %s belongs to user %s. To release it now, with break permission, give \"lockctl release\" "+
+			"--run-id %s --user %s", h.RunID, user, render.Pasteable(h.RunID), render.Pasteable(user))
 	case len(state.Holders) > 0 && state.Holders[0].RunID == run:
 		return fmt.Sprintf("run %s belongs to user %s, and only that user can release it; see \"lockctl break --help\"",
 			run, cmp.Or(state.Holders[0].User, api.UserNobody))

@@ -58,12 +58,17 @@ func Kept(ctx context.Context, cluster *client.Client, run string, names []strin
 		return "", false
 	}
 	for _, h := range state.Holds {
-		if h.Kept && slices.Contains(names, h.Key+h.Ref) {
-			release := InTheWay{Holds: []api.NamedHold{h}}.Lines()[:1]
-			text, isFailure = text+sentences(release), isFailure || h.Failure != ""
+		if !h.Kept || !slices.Contains(names, h.Key+h.Ref) {
+			continue
+		}
+		isFailure = isFailure || h.Failure != ""
+		if text == "" {
+			text = ". " + sentences(InTheWay{Holds: []api.NamedHold{h}}.Lines()[:1])[1:]
+		} else {
+			text += "; " + ReleaseCommand(entryOf(h), h.Hold)
 		}
 	}
-	return strings.Replace(text, "\n", ". ", 1), isFailure
+	return text, isFailure
 }
 
 // sentences begins each line with a newline and a capital letter.

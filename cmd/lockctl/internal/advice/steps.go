@@ -45,7 +45,7 @@ func (w InTheWay) Steps() (steps []Step) {
 			PromoteCommand(w.Name, b, "WHY"), "let " + b.RunID + " go first", "with break permission, this lets it go first",
 		})
 	}
-	return slices.Compact(steps)
+	return slices.CompactFunc(steps, func(a, b Step) bool { return a.Command == b.Command })
 }
 
 func holdSteps(n *locks.Entry, h api.Hold) []Step {
@@ -70,17 +70,30 @@ func holdSteps(n *locks.Entry, h api.Hold) []Step {
 		takeAway.lead = "if run " + h.RunID + " hangs, stop it on its host. As a last resort, with break permission"
 		return []Step{takeAway}
 	}
-	// "release --user" would suit another user better, but it takes no token.
-	takeAway.lead = "another user can take it away instead, with break permission"
+	return persistentSteps(n, h, takeAway)
+}
+
+// persistentSteps returns the step for the user of a hold without a session, and then the step for other users.
+func persistentSteps(n *locks.Entry, h api.Hold, takeAway Step) []Step {
+	asUser := ""
+	if h.User != "" {
+		asUser = " as user " + h.User
+	}
 	release := Step{
-		ReleaseCommand(n, h), "release it, as its user, if " + h.RunID + " no longer needs it",
-		"if run " + h.RunID + " no longer needs its hold, this releases it",
+		ReleaseCommand(n, h), "release it" + asUser + ", if " + h.RunID + " no longer needs it",
+		"if run " + h.RunID + " no longer needs its hold, this releases it" + asUser,
 	}
 	if h.Kept && h.Failure != "" {
-		release.Effect = "release it after a repair, as its user"
-		release.lead = fmt.Sprintf("a retry with --run-id %s takes it over. After a repair, this releases it",
-			render.Pasteable(h.RunID))
+		release.Effect = "release it" + asUser + " after a repair"
+		release.lead = fmt.Sprintf("a retry%s with --run-id %s takes it over. After a repair, this releases it",
+			asUser, render.Pasteable(h.RunID))
 	}
+	if n.Kind == locks.Key && h.User != "" {
+		lift := ReleaseCommand(n, h, "--user", h.User)
+		return []Step{release, {lift, "release it as another user", "as another user, with break permission"}}
+	}
+	// "release --user" takes no token for a reference, so it could release a later hold.
+	takeAway.lead = "or take it away, with break permission. That counts as a loss"
 	return []Step{release, takeAway}
 }
 
@@ -104,12 +117,13 @@ func runsAtMostOnce(h api.Hold) bool {
 }
 
 // ReleaseCommand returns the command with which its user releases h, and no later hold of that run.
-func ReleaseCommand(n *locks.Entry, h api.Hold) string {
+func ReleaseCommand(n *locks.Entry, h api.Hold, moreFlags ...string) string {
 	words := "lock release"
 	if n.Kind == locks.Key {
 		words = "key release"
 	}
-	return render.Command(words, n.Name, "--run-id", h.RunID, "--token", render.Token(h.Token))
+	flags := []string{"--run-id", h.RunID, "--token", render.Token(h.Token)}
+	return render.Command(words, n.Name, append(flags, moreFlags...)...)
 }
 
 // BreakCommand returns the command that breaks one hold.

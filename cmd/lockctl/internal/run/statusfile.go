@@ -102,7 +102,8 @@ func (s *statusFile) released() { s.ReleasedAt = timestamp() }
 // indented ones that continue it. The others are advice for people.
 func (s *statusFile) finish(code int, failure string) {
 	s.ExitCode = &code
-	s.Error, _, _ = strings.Cut(strings.ReplaceAll(failure, "\n  ", " "), "\n")
+	joined := strings.NewReplacer(":\n  ", ": ", "\n  ", "; ").Replace(failure)
+	s.Error, _, _ = strings.Cut(joined, "\n")
 	switch {
 	case s.State == stateLost, s.State == stateMaxHold:
 	case s.EndedAt != nil:
