@@ -20,7 +20,7 @@ import (
 // Lock waits until ctx is done, unless Wait or NoWait limit the waiting. When it fails,
 // nothing stays locked or queued: the client releases in the background what the
 // cluster may have granted. A call that waits loses its place in the queue when its
-// session ends, and after 24 hours; it then queues again.
+// session ends, and after 366 days (24 hours in a cluster below level 5); it then queues again.
 //
 // The error wraps the one of ctx, an *Error such as ErrOccupied or ErrDeadlock,
 // ErrUnavailable or ErrClosed. A wrong option is an ErrInvalidRequest. If an operator takes
