@@ -19,7 +19,11 @@ import (
 const (
 	// clientGone is the time after which a client counts as gone whose machine answers no packet.
 	// docs/HTTP.md promises that no copy of a command arrives after 30 s, and the kernel's timers fire late.
-	clientGone = 24 * time.Second
+	// It must stay above 27 s, because TCP repeats a lost response after about 13 and 26 s.
+	clientGone = 28 * time.Second
+	// A silent client gets keepaliveProbes probes before that, one in each keepaliveInterval.
+	keepaliveProbes   = 3
+	keepaliveInterval = 5 * time.Second
 	// reservedFiles is how many file descriptors clients leave to the node: half of them for
 	// the peer port, and half for its log and snapshots.
 	reservedFiles = 512
@@ -34,8 +38,11 @@ const (
 // listenClients opens the port for clients. Connections inherit its options.
 func listenClients(address string) (net.Listener, error) {
 	options := net.ListenConfig{
-		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: clientGone / 2, Interval: clientGone / 6, Count: 3},
-		Control:         limitUnacknowledged,
+		KeepAliveConfig: net.KeepAliveConfig{
+			Enable: true, Idle: clientGone - keepaliveProbes*keepaliveInterval,
+			Interval: keepaliveInterval, Count: keepaliveProbes,
+		},
+		Control: limitUnacknowledged,
 	}
 	return options.Listen(context.Background(), "tcp", address)
 }
