@@ -51,7 +51,8 @@ func (a *app) checkNamedCluster(ctx context.Context, r *request) error {
 		err = fmt.Errorf("it may name another cluster: %w", err)
 	}
 	return exit.With(exit.Refused, fmt.Errorf("this command works only on the cluster of this machine, at %s, "+
-		"and cannot follow %s, because %w\nNothing was changed. Run it without %[2]s on a member of the cluster that you mean. "+
+		"and cannot follow %s, because %w\nNothing was changed. "+
+		"Run it without %[2]s on a member of the cluster that you mean. "+
 		"If this machine has several nodes, name one with --socket", socket, flag, err))
 }
 
@@ -71,8 +72,12 @@ func (a *app) compareCredentials(ctx context.Context, r *request, local *api.Sta
 	if err != nil {
 		return err
 	}
+	hasCA := credentials.HasCAOf(content, local)
+	if hasCA && (r.String("addr") != "" || credentials.NamesMember(ctx, content.Addresses, local)) {
+		return nil // the check of the token would need a leader
+	}
 	_, err = a.accessWith(ctx, r.cluster, r.String("credentials"))
-	hasToken, hasCA := exit.Code(ctx, err) != exit.Denied, credentials.HasCAOf(content, local)
+	hasToken := exit.Code(ctx, err) != exit.Denied
 	if !hasToken && !hasCA {
 		return errors.New("its token does not work here")
 	}

@@ -38,6 +38,11 @@ func (p *program) restart(ctx context.Context, n *node) error {
 	if err != nil {
 		return err
 	}
+	isOtherFile := c.Source.File != "" && !host.IsSameFile(c.Source.File, p.installation.ConfigFile)
+	if isOtherFile && c.Socket == "" && !hasMember(c.DataDir) {
+		fmt.Fprintf(p.stdout, "Warning: %s does not say where the node's data is, so this restarts the node at %s.\n",
+			c.Source.File, socket)
+	}
 	// A variable may name another node, although lockd has read the installed file.
 	isOtherNode := c.Source.Installed && !isInstalledNode(ctx, socket, installed)
 	var checkCertificate func() error
@@ -60,7 +65,8 @@ func (p *program) restart(ctx context.Context, n *node) error {
 func findNamedNode(ctx context.Context, n *node, installed *config.Config) (socket string, err error) {
 	c := n.config
 	if !namesDirectory(c, installed) {
-		if !slices.Contains(c.Source.Given(), "name") {
+		isNameOfOtherFile := c.NameGiven && !c.Source.Installed
+		if !slices.Contains(c.Source.Given(), "name") && !isNameOfOtherFile {
 			return service.FindNode(ctx, c.SocketPaths(), nil)
 		}
 		return service.FindNode(ctx, c.SocketPaths(), func(id string) bool { return memberid.Name(id) == c.Name })
@@ -87,10 +93,16 @@ func namesDirectory(c, installed *config.Config) bool {
 	if c.Source.Installed {
 		return installed == nil || c.DataDir != installed.DataDir
 	}
-	if c.Socket != "" && !filepath.IsAbs(c.DataDir) && !datadir.Exists(c.DataDir) {
-		return false // the node may have started in another working directory
+	// The node may have started in another working directory, or with a flag that overrides its file.
+	isGiven := slices.Contains(c.Source.Given(), "data-dir")
+	isRelative, hasSocket := !filepath.IsAbs(c.DataDir), c.Socket != ""
+	switch {
+	case hasMember(c.DataDir):
+		return isGiven || c.Source.File != ""
+	case isGiven:
+		return !isRelative || !hasSocket
 	}
-	return c.Source.File != "" || slices.Contains(c.Source.Given(), "data-dir")
+	return !isRelative && !hasSocket
 }
 
 // findNodeOf returns the socket of the node with that identity, which runs in the data directory of c.

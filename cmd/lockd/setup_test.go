@@ -215,7 +215,8 @@ func TestFlagsBeforeTheCommandAreFollowedRefusedOrReported(t *testing.T) {
 	lockd(t, exitUsage, "Without it, this command uses", "--data-dir", dir, "set-aside", "--data-dir", t.TempDir())
 	lockd(t, exitOK, `--name has no effect before "check-config"`,
 		append([]string{"--name=n7", "check-config", "--data-dir", t.TempDir()}, freePorts(t)...)...)
-	lockd(t, exitOK, "that was the data of n2, not of n3", "--data-dir", dir, "set-aside", "--name=n3")
+	lockd(t, exitOK, "that was the data of n2, not of n3",
+		"--data-dir", dir+"/", "set-aside", "--name=n3", "--data-dir", dir)
 }
 
 func TestCheckConfigWarnsIfNoOtherMachineCanUseTheNode(t *testing.T) {

@@ -64,7 +64,8 @@ func (o *outage) connect() *tls.Conn {
 	o.Helper()
 	transport := new(http.Transport)
 	real.Authenticate(transport)
-	conn, err := tls.Dial("tcp", fmt.Sprintf("%s:%d", o.net.address(o.follower+1), clientPort), transport.TLSClientConfig)
+	address := fmt.Sprintf("%s:%d", o.net.address(o.follower+1), clientPort)
+	conn, err := tls.Dial("tcp", address, transport.TLSClientConfig)
 	if err != nil {
 		o.Fatal(err)
 	}

@@ -20,7 +20,8 @@ const secondCluster = `n1$ printf 'data-dir: /run/b\nlisten: 10.0.0.1:7510\npeer
 	n1$ starts() { echo $(journalctl | grep -c 'lockd: serving') $(grep -c 'lockd: serving' b.log); }`
 
 const membersOfTheOtherCluster = `n1$ other() { refused 'works only on the cluster of this machine' lockctl "$@"; }
-	n1$ for command in 'member list' 'member invite n9' 'member replace n3' 'member remove n2 n3' ca; do other $command --credentials b.lockd && other $command --addr https://10.0.0.1:7510 || echo ignored; done >said; ! grep ignored said
+	n1$ both() { other "$@" --credentials b.lockd && other "$@" --addr https://10.0.0.1:7510; }
+	n1$ both member list && both member invite n9 && both member replace n3 && both member remove n2 n3 && both ca
 	n1$ other member list --addr https://10.0.0.4:7410 && other member list --credentials missing.lockd
 	n1$ other member list --socket /run/lockd/lockd.sock --addr unix:/run/b/lockd.sock
 	n1$ other member list --socket /run/b/lockd.sock --credentials ci.lockd
@@ -48,7 +49,14 @@ const restartsOfTheOtherNode = `n1$ refused 'has no data of a node' lockd restar
 	n1$ test "$(starts)" = '1 7' && kill $second && wait $second
 	n1$ refused 'found no running node' lockd restart --config b.yaml
 	n1$ refused 'found no running node' lockd restart --data-dir /run/b
-	n1$ test "$(starts)" = '1 7' && LOCKD_DATA_DIR=/var/lib/lockd lockd restart && test "$(starts)" = '2 7'`
+	n1$ test "$(starts)" = '1 7' && LOCKD_DATA_DIR=/var/lib/lockd lockd restart && test "$(starts)" = '2 7'
+	n1$ (cd /etc/lockd && lockd restart --config lockd.yaml) >said && ! grep Warning said
+	n1$ echo 'name: n2' >vague.yaml && refused 'another node, with the name n1' lockd restart --config vague.yaml
+	n1$ echo 'log-level: info' >vague.yaml && lockd restart --config vague.yaml | grep 'does not say where'`
+
+const withoutALeader = `n2$ systemctl stop lockd
+	n3$ systemctl stop lockd
+	n1$ lockctl ca --credentials ci.lockd | grep CERTIFICATE`
 
 const setUpOfTheOtherNode = `n1$ refused 'no effect before "init"' lockd --data-dir /run/c init
 	n1$ refused 'service, which has its data in /var/lib/lockd' env LOCKD_DATA_DIR=/run/c lockd init
@@ -60,6 +68,9 @@ const ownNameOnDebian = `n4$ echo '127.0.1.1 box' >>/etc/hosts && make install &
 	n4$ lockd check-config >said && grep "Warning: $closed" said
 	n4$ LOCKD_ALLOW_HOST=lb lockd init >said && grep "Warning: $closed" said && grep 'not get LOCKD_ALLOW_HOST' said
 	n4? refused "WARNING.*$closed" lockctl check
+	n4$ python3 -m http.server --bind 10.0.0.4 7410 &>/dev/null & proxy=$!
+	n4? lockd check-config >said && ! grep "$closed" said
+	n4$ kill $proxy; wait $proxy || true
 	n4$ sed -i 's/^listen: .*/listen: localhost:7410/' /etc/lockd/lockd.yaml && lockd restart
 	n4$ lockd check-config | grep 'Warning: no other machine can use this node'
 	n4? lockctl check | grep 'OK.*warning: no other machine can use n1'
@@ -77,7 +88,7 @@ func TestOperationsDoWhatWasNamedOrRefuse(t *testing.T) {
 	s := newSite(t)
 	for _, lines := range []string{
 		threeMembers, refused, emptiedMember, secondCluster, membersOfTheOtherCluster, restartsOfTheOtherNode,
-		setUpOfTheOtherNode, ownNameOnDebian,
+		setUpOfTheOtherNode, withoutALeader, ownNameOnDebian,
 	} {
 		s.run(lines)
 	}

@@ -73,6 +73,9 @@ func (l *Loader) checkFlagsBeforeCommand(c *cli.Context) error {
 		if slices.Equal(arguments(program, []string{name}), arguments(c, []string{name})) {
 			continue
 		}
+		if slices.Contains(pathSettings, name) && filepath.Clean(program.String(name)) == c.String(name) {
+			continue
+		}
 		err := fmt.Errorf("--%s has no effect before %q: write it after that word", name, c.Command.Name)
 		if name == "config" || name == "data-dir" {
 			return fmt.Errorf("%w. Without it, this command uses %s", err, l.config.DataDir)

@@ -26,7 +26,8 @@ import (
 // forceAdvice follows a refusal that rests on a node which has not shown a log under the cluster key.
 func (d *Dir) forceAdvice() string {
 	if !d.HasForceFlag {
-		return "If that node has nothing to do with these locks, stop it, or give this one another port with --peer-listen"
+		return "If that node has nothing to do with these locks, stop it, " +
+			"or give this one another port with --peer-listen"
 	}
 	return "If that node has nothing to do with these locks, add --force"
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"slices"
 
 	"lockd/cmd/lockd/internal/config"
 )
@@ -18,7 +19,8 @@ const LoopbackRemedy = "give that setting only the colon and the port, or an IP 
 func FindLoopback(ctx context.Context, c *config.Config) (found []error) {
 	if config.IsLoopback(clientAddress(c)) {
 		found = append(found, fmt.Errorf("no other machine can use this node, because its clients are sent to %s. "+
-			"If others need it, give peer-advertise an address of the network, and listen and advertise no other", c.Client.URL))
+			"If others need it, give peer-advertise an address of the network, and listen and advertise no other",
+			c.Client.URL))
 	}
 	for _, err := range CheckListeners(ctx, c, resolveListener(c.Client.Listen), resolveListener(c.Peer.Listen)) {
 		found = append(found, fmt.Errorf("%w; %s", err, LoopbackRemedy))
@@ -69,7 +71,8 @@ func CheckListeners(ctx context.Context, c *config.Config, clients, peers string
 		{"peer-listen", c.Peer.Listen, peers, c.Peer.Advertise},
 	} {
 		if isClosedToOthers(ctx, port.bound, port.advertised) {
-			found = append(found, fmt.Errorf("no other machine can connect to %s, because %s %s opens only %s, on loopback",
+			found = append(found, fmt.Errorf(
+				"no other machine can connect to %s, because %s %s opens only %s, on loopback",
 				port.advertised, port.flag, port.listen, port.bound))
 		}
 	}
@@ -84,8 +87,15 @@ func isClosedToOthers(ctx context.Context, bound, advertised string) bool {
 	if !hasSamePort(bound, advertised) {
 		return false
 	}
-	source, err := Reach(ctx, advertised)
-	return err != nil || source.IsLoopback()
+	if source, err := Reach(ctx, advertised); err == nil && !source.IsLoopback() {
+		return false
+	}
+	// Other machines may resolve the advertised name differently.
+	_, port, _ := net.SplitHostPort(bound)
+	return !slices.ContainsFunc(Candidates(), func(c Candidate) bool {
+		_, err := Reach(ctx, net.JoinHostPort(c.IP.String(), port))
+		return err == nil
+	})
 }
 
 // clientAddress returns the host and the port of the client URL.
