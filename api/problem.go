@@ -96,7 +96,8 @@ const (
 	CodeOutcomeUnknown Code = "outcome_unknown"
 	// CodeShuttingDown: The node is stopping. Try another node.
 	CodeShuttingDown Code = "shutting_down"
-	// CodeFrozen: The cluster is restored and not yet thawed, or is thawing, so it grants nothing. A freeze gives occupied instead.
+	// CodeFrozen: The cluster is restored and not yet thawed, or is thawing, so it grants nothing.
+	// A freeze gives occupied instead.
 	CodeFrozen Code = "frozen"
 )
 

@@ -122,7 +122,8 @@ func TestAHolderWaitsLongerForAHandshakeThanForAConnection(t *testing.T) {
 		node              int           // which gets the next keepalive
 		earliest, timeout time.Duration // after the first node has failed
 	}{
-		{"busy", 0, 4100 * time.Millisecond, 0, 1, 4100 * time.Millisecond, 4500 * time.Millisecond}, // between two ticks
+		// The handshake ends between two ticks.
+		{"busy", 0, 4100 * time.Millisecond, 0, 1, 4100 * time.Millisecond, 4500 * time.Millisecond},
 		{"hung", 0, time.Hour, 0, 2, 4500 * time.Millisecond, 5 * time.Second},
 		{"hung leader", 0, time.Hour, 1, 2, 1500 * time.Millisecond, 2 * time.Second},
 		{"off", time.Hour, 0, 0, 2, 1500 * time.Millisecond, 2 * time.Second},

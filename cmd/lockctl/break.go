@@ -86,7 +86,8 @@ func (a *app) breakHold(ctx context.Context, c *cli.Context, cluster *client.Cli
 			advice.Indented(advice.Remedies(ctx, cluster, nil, n.CoveredBy))))
 	}
 	if len(n.Holders) == 0 {
-		return exit.With(exit.Refused, fmt.Errorf("no run holds %s itself, so there is nothing to break; \"%s\" shows what is in the way",
+		return exit.With(exit.Refused, fmt.Errorf(
+			"no run holds %s itself, so there is nothing to break; \"%s\" shows what is in the way",
 			n.Name, render.Command("why "+n.Kind.Flag(), n.Name)))
 	}
 	if err := a.out.SayTable(render.HoldsTable(&locks.Entry{Name: n.Name, HoldersAndWaiters: &api.HoldersAndWaiters{Holders: n.Holders}})); err != nil {

@@ -74,7 +74,7 @@ func (a *app) keyRelease() *cli.Command {
 			if err == nil {
 				say(got.Kept)
 			}
-			return show(a, keyReleasedTable)(got, err)
+			return a.liftByToken(ctx, r, locks.Key, run, show(a, keyReleasedTable)(got, err))
 		}),
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"lockd/api"
+	"lockd/client"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
@@ -37,6 +38,33 @@ func (a *app) lift(ctx context.Context, r *request, k locks.Kind) (err error) {
 			return err
 		}
 	}
+	return a.sendLifts(ctx, r, k, names, holds)
+}
+
+// liftByToken follows a release by run that has ended with refusal. If --token names a persistent hold of that run
+// id, the hold is another user's, and a caller with break permission lifts it. Otherwise it returns refusal.
+func (a *app) liftByToken(ctx context.Context, r *request, k locks.Kind, run string, refusal error) error {
+	if !errors.Is(refusal, client.ErrNotHeld) || !r.IsSet("token") || r.IsSet("failure") {
+		return refusal
+	}
+	n, err := k.Get(ctx, r.cluster, r.args[0])
+	if err != nil {
+		return refusal
+	}
+	i := slices.IndexFunc(n.Holders, func(h api.Hold) bool { return h.RunID == run && h.Token == r.Uint64("token") })
+	if i < 0 || locks.IsAtWork(n.Holders[i]) {
+		return refusal
+	}
+	// The node would log a forbidden break as the user's fault.
+	h := k.Named(n.Name, n.Holders[i])
+	permission, err := r.cluster.Can(ctx, "", "break", api.Name{Key: h.Key, Ref: h.Ref})
+	if err != nil || !permission.Allowed {
+		return refusal
+	}
+	return a.sendLifts(ctx, r, k, []string{n.Name}, n.Holders[i:i+1])
+}
+
+func (a *app) sendLifts(ctx context.Context, r *request, k locks.Kind, names []string, holds []api.Hold) (err error) {
 	done := api.LockReleased{Result: api.Released}
 	t := &render.Table{Columns: []string{"RESULT", "NAME", "RUN"}}
 	for i, h := range holds {

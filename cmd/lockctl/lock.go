@@ -134,6 +134,8 @@ func (a *app) lockRelease() *cli.Command {
 into the environment, with exactly these tokens. Exit code 1 says that one of them was
 lost before. The release records a success. In a clean-up after an error, add --failure.
 
+With --token and break permission, it also releases another user's kept or persistent hold.
+
   lockctl lock release || echo "the lock was lost earlier"
   lockctl lock release prod/db prod/api --run-id "$BUILD_ID"
   lockctl lock release prod/db --run-id "$BUILD_ID" --failure "the migration failed"`,
@@ -156,7 +158,8 @@ lost before. The release records a success. In a clean-up after an error, add --
 					return err
 				}
 			}
-			return a.releaseLocks(ctx, r, map[string][]api.LockGive{run: refs}, a.releaseAsScript)
+			err = a.releaseLocks(ctx, r, map[string][]api.LockGive{run: refs}, a.releaseAsScript)
+			return a.liftByToken(ctx, r, locks.Reference, run, err)
 		}),
 	}
 }

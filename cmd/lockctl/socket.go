@@ -19,8 +19,8 @@ import (
 	"lockd/internal/unixsocket"
 )
 
-// defaultSockets are the Unix sockets of an installed node with and without systemd, and of one that was started in this
-// directory.
+// defaultSockets are the Unix sockets of an installed node with and without systemd, and of one that was started
+// in this directory.
 var defaultSockets = []string{"/run/lockd/lockd.sock", "/var/lib/lockd/lockd.sock", "lockd-data/lockd.sock"}
 
 // errNeedsSocket is in the error of findSocket if the user has named a cluster in another way.
@@ -30,7 +30,8 @@ var errNeedsSocket = errors.New("this command works only through the Unix socket
 // localCommand completes a command that works only through the Unix socket of a node on this machine.
 func (a *app) localCommand(c *cli.Command, least, most int, do func(context.Context, *request) error) *cli.Command {
 	c.Flags = append(c.Flags, &cli.StringFlag{
-		Name: "socket", Usage: "the Unix socket `PATH` of a node on this machine (default: " + strings.Join(defaultSockets, ", else ") + ")",
+		Name: "socket", Usage: "the Unix socket `PATH` of a node on this machine (default: " +
+			strings.Join(defaultSockets, ", else ") + ")",
 	})
 	c.BashComplete = a.complete(nil)
 	c.Action = a.requestOver(func(c *cli.Context) (*client.Client, error) {
@@ -71,7 +72,8 @@ func (a *app) findSocket(c *cli.Context) (string, error) {
 		case errors.Is(err, fs.ErrNotExist):
 			continue
 		case errors.Is(err, fs.ErrPermission):
-			return "", exit.With(exit.Denied, fmt.Errorf("%s is only for root and the user of lockd. Run: sudo %s", path, a.line.String()))
+			return "", exit.With(exit.Denied,
+				fmt.Errorf("%s is only for root and the user of lockd. Run: sudo %s", path, a.line.String()))
 		case errors.Is(err, syscall.ECONNREFUSED):
 			return "", exit.With(exit.NoQuorum, fmt.Errorf("lockd is not running: nothing is listening on %s. "+
 				"Start it, or run this on another member", path))

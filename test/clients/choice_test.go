@@ -104,7 +104,8 @@ func (d *driver) clientAt(follower, leader *real.Node) (lock step, link *real.Pr
 		}
 		link = real.StartProxy(d.x.T, hostOf(follower))
 		lock = step{
-			Do: "lock", Client: fmt.Sprint(tries), Config: options{"addresses": []string{"http://" + link.Addr(), leader.URL}},
+			Do: "lock", Client: fmt.Sprint(tries),
+			Config:  options{"addresses": []string{"http://" + link.Addr(), leader.URL}},
 			Options: options{"wait": 60}, // an old cluster refuses an endless wait, which takes further requests
 		}
 		d.do(lock).want("held .*")

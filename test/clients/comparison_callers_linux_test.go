@@ -38,8 +38,8 @@ func (c *consoleCallers) start(number int, ref string, wait time.Duration) {
 		config["addresses"] = append(slices.Clip(c.g.urls), fmt.Sprint("https://127.0.0.1:", 1000+number))
 	}
 	c.do(step{
-		Do: "start", Count: 1, Client: fmt.Sprint(number), Config: config, Lock: lockName(number, ref), Names: []any{ref},
-		Options: options{"shared": true, "wait": wait.Seconds()},
+		Do: "start", Count: 1, Client: fmt.Sprint(number), Config: config, Lock: lockName(number, ref),
+		Names: []any{ref}, Options: options{"shared": true, "wait": wait.Seconds()},
 	}).want("started")
 	c.started++
 }

@@ -151,9 +151,8 @@ func TestASuggestedCommandDoesWhatItSaysOrNothing(t *testing.T) {
 func tryThreeMoments(t *testing.T, addr, kind string, o obstacle) {
 	p := newPaste(t, addr, kind, o)
 	isNotInWhy := func(command string) bool { return !slices.Contains(p.why, command) }
-	isOfQueue := func(command string) bool { return strings.Contains(command, "--request") }
-	if len(p.refusal) == 0 || slices.ContainsFunc(p.lastWords, isNotInWhy) ||
-		!slices.Equal(p.refusal, slices.DeleteFunc(slices.Clone(p.why), isOfQueue)) {
+	hasSameFirstStep := len(p.refusal) > 0 && len(p.why) > 0 && p.refusal[0] == p.why[0]
+	if !hasSameFirstStep || slices.ContainsFunc(slices.Concat(p.refusal, p.lastWords), isNotInWhy) {
 		t.Fatalf("the advice differs:\nwhy: %q\nrefusal: %q\nlast words: %q", p.why, p.refusal, p.lastWords)
 	}
 	if strings.Contains(o.begin, "keep-on-failure") && len(p.lastWords) == 0 {

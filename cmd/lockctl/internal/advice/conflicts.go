@@ -158,9 +158,8 @@ func whyKept(ctx context.Context, cluster *client.Client, run string, give api.L
 		return render.Conflict("it", state.Holders) + Indented(lines)
 	case len(state.Holders) > 0 && state.Holders[0].Session == "" && isOfAnotherUser(ctx, cluster, state.Holders[0]):
 		h := state.Holders[0]
-		user := cmp.Or(h.User, api.UserNobody)
-		return fmt.Sprintf("run %s belongs to user %s. To release it now, with break permission, give \"lockctl release\" "+
-			"--run-id %s --user %s", h.RunID, user, render.Pasteable(h.RunID), render.Pasteable(user))
+		return fmt.Sprintf("run %s belongs to user %s. With break permission, this releases it: %s",
+			h.RunID, cmp.Or(h.User, api.UserNobody), ReleaseCommand(locks.OfLock(state), h))
 	case len(state.Holders) > 0 && state.Holders[0].RunID == run:
 		return fmt.Sprintf("run %s belongs to user %s, and only that user can release it; see \"lockctl break --help\"",
 			run, cmp.Or(state.Holders[0].User, api.UserNobody))

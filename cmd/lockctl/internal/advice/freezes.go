@@ -51,8 +51,8 @@ func isTooOld(err error) bool {
 func NotFrozen(err error, ref string) error {
 	switch {
 	case isTooOld(err):
-		return exit.Usagef("nothing is frozen: %s. Until then, this stops new work once it is granted:\n"+
-			"  %s", tooOldForFreezes, render.Command("hold", ref, "--tree", "--first", "--wait", "1h", "--reason", "WHY"))
+		return exit.Usagef("nothing is frozen: %s. Until then, this stops new work once it is granted:\n  %s",
+			tooOldForFreezes, render.Command("hold", ref, "--tree", "--first", "--wait", "1h", "--reason", "WHY"))
 	case errors.Is(err, client.ErrOutcomeUnknown):
 		return fmt.Errorf("%w\nThe freeze may be in effect. This shows it: %s", err, render.Command("freezes", ref))
 	}

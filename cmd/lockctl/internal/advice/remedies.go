@@ -63,7 +63,7 @@ func Kept(ctx context.Context, cluster *client.Client, run string, names []strin
 		}
 		isFailure = isFailure || h.Failure != ""
 		if text == "" {
-			text = ". " + sentences(InTheWay{Holds: []api.NamedHold{h}}.Lines()[:1])[1:]
+			text = ". " + strings.TrimSpace(sentences(InTheWay{Holds: []api.NamedHold{h}}.Lines()))
 		} else {
 			text += "; " + ReleaseCommand(entryOf(h), h.Hold)
 		}
@@ -83,7 +83,8 @@ func Indented(lines []string) string {
 
 // notesOn returns what a person must know about the min-hold or the lock delay of h.
 func notesOn(ctx context.Context, cluster *client.Client, h api.NamedHold) (notes []string) {
-	hasMinHold, blocks := !h.MinHoldUntil.IsZero(), "its min-hold keeps the name blocked until "+render.Time(h.MinHoldUntil)
+	hasMinHold := !h.MinHoldUntil.IsZero()
+	blocks := "its min-hold keeps the name blocked until " + render.Time(h.MinHoldUntil)
 	switch {
 	case locks.HasEnded(h.Hold):
 	case !hasMinHold:

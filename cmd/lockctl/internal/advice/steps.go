@@ -9,7 +9,8 @@ import (
 	"lockd/cmd/lockctl/internal/render"
 )
 
-// A Step is a command to copy. "why" prints Effect after it, and other messages print lead before it.
+// A Step is a command to copy. "why" prints Effect after it. Other messages print lead before it, and leave out a
+// step without one, for which there is a gentler alternative.
 type Step struct {
 	Command string `json:"command"`
 	Effect  string `json:"effect"`
@@ -29,9 +30,8 @@ type InTheWay struct {
 // names its hold or its request by a number that is never used again, or asks.
 func (w InTheWay) Steps() (steps []Step) {
 	for _, f := range w.Freezes {
-		steps = append(steps, Step{
-			UnfreezeCommand(f), "remove the freeze; waiting jobs then start", "when work may resume, with break permission",
-		})
+		const effect = "remove the freeze; waiting jobs then start"
+		steps = append(steps, Step{UnfreezeCommand(f), effect, "when work may resume, with break permission"})
 	}
 	for _, h := range w.Holds {
 		steps = append(steps, holdSteps(entryOf(h), h.Hold)...)
@@ -41,9 +41,8 @@ func (w InTheWay) Steps() (steps []Step) {
 		steps = append(steps, Step{RemoveCommand(w.Name, a, "WHY"), effect, "with break permission, " + effect})
 	}
 	if b := w.Behind; b.Request != 0 {
-		steps = append(steps, Step{
-			PromoteCommand(w.Name, b, "WHY"), "let " + b.RunID + " go first", "with break permission, this lets it go first",
-		})
+		const lead = "with break permission, this lets it go first"
+		steps = append(steps, Step{PromoteCommand(w.Name, b, "WHY"), "let " + b.RunID + " go first", lead})
 	}
 	return slices.CompactFunc(steps, func(a, b Step) bool { return a.Command == b.Command })
 }
@@ -59,48 +58,43 @@ func holdSteps(n *locks.Entry, h api.Hold) []Step {
 	case hasMinHold: // the token outlasts the job, and would then unblock the name. Without it, break asks
 		takeAway.Command = render.Command("break "+n.Kind.Flag(), n.Name, "--reason", "WHY")
 	}
-	takeAway.Effect = "take it away from " + h.RunID + ", if no work relies on it"
-	if h.Session != "" {
-		takeAway.Effect = "take it away: " + h.RunID + " stops halfway, and the next may overlap it"
+	what := "it"
+	if h.Scope == api.Tree {
+		what = "the whole tree"
 	}
+	if !locks.IsAtWork(h) {
+		takeAway.Effect = "take " + what + " away from " + h.RunID + " instead, which counts as a loss"
+		return []Step{persistentStep(n, h), takeAway}
+	}
+	takeAway.lead = "if run " + h.RunID + " hangs, stop it on its host. As a last resort, with break permission"
+	takeAway.Effect = "take " + what + " away: " + h.RunID + " stops halfway, and the next may overlap it"
 	if runsAtMostOnce(h) {
 		takeAway.Effect += "; this cancels its min-hold, so the job can run again"
 	}
-	if locks.IsAtWork(h) {
-		takeAway.lead = "if run " + h.RunID + " hangs, stop it on its host. As a last resort, with break permission"
-		return []Step{takeAway}
-	}
-	return persistentSteps(n, h, takeAway)
+	return []Step{takeAway}
 }
 
-// persistentSteps returns the step for the user of a hold without a session, and then the step for other users.
-func persistentSteps(n *locks.Entry, h api.Hold, takeAway Step) []Step {
-	asUser := ""
+// persistentStep releases a hold without a session.
+func persistentStep(n *locks.Entry, h api.Hold) Step {
+	asUser, who := "", ""
 	if h.User != "" {
-		asUser = " as user " + h.User
-	}
-	release := Step{
-		ReleaseCommand(n, h), "release it" + asUser + ", if " + h.RunID + " no longer needs it",
-		"if run " + h.RunID + " no longer needs its hold, this releases it" + asUser,
+		asUser, who = " as user "+h.User, ", as user "+h.User+" or with break permission"
 	}
 	if h.Kept && h.Failure != "" {
-		release.Effect = "release it" + asUser + " after a repair"
-		release.lead = fmt.Sprintf("a retry%s with --run-id %s takes it over. After a repair, this releases it",
-			asUser, render.Pasteable(h.RunID))
+		retry := "a retry" + asUser + " with --run-id " + render.Pasteable(h.RunID) + " takes it over. "
+		const effect = "release it after a repair"
+		return Step{ReleaseCommand(n, h), effect + who, retry + "After a repair, this releases it" + who}
 	}
-	if n.Kind == locks.Key && h.User != "" {
-		lift := ReleaseCommand(n, h, "--user", h.User)
-		return []Step{release, {lift, "release it as another user", "as another user, with break permission"}}
-	}
-	// "release --user" takes no token for a reference, so it could release a later hold.
-	takeAway.lead = "or take it away, with break permission. That counts as a loss"
-	return []Step{release, takeAway}
+	when := "if run " + h.RunID + " no longer needs its hold"
+	return Step{ReleaseCommand(n, h), "release it " + when + who, when + ", this releases it" + who}
 }
 
 // Lines returns the steps as lines of a message.
 func (w InTheWay) Lines() (lines []string) {
 	for _, s := range w.Steps() {
-		lines = append(lines, s.lead+": "+s.Command)
+		if s.lead != "" {
+			lines = append(lines, s.lead+": "+s.Command)
+		}
 	}
 	return lines
 }
@@ -116,14 +110,13 @@ func runsAtMostOnce(h api.Hold) bool {
 	return !locks.HasEnded(h) && !h.MinHoldUntil.IsZero() && !h.UntilSuccess
 }
 
-// ReleaseCommand returns the command with which its user releases h, and no later hold of that run.
-func ReleaseCommand(n *locks.Entry, h api.Hold, moreFlags ...string) string {
+// ReleaseCommand returns the command that releases h, and no later hold of that run.
+func ReleaseCommand(n *locks.Entry, h api.Hold) string {
 	words := "lock release"
 	if n.Kind == locks.Key {
 		words = "key release"
 	}
-	flags := []string{"--run-id", h.RunID, "--token", render.Token(h.Token)}
-	return render.Command(words, n.Name, append(flags, moreFlags...)...)
+	return render.Command(words, n.Name, "--run-id", h.RunID, "--token", render.Token(h.Token))
 }
 
 // BreakCommand returns the command that breaks one hold.

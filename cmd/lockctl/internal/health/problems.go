@@ -173,7 +173,8 @@ func findProblems(s *api.Status, limits Thresholds) []Problem {
 		add(levelWarning, "until then you can go back to the old build", "the cluster is still at level %d: when all nodes are upgraded, run `lockctl upgrade finish`", s.Level)
 	}
 	if s.Thawing {
-		add(levelCritical, "grants begin when the longest TTL has expired. "+render.ThawNow, "the cluster is still thawing")
+		add(levelCritical, "grants begin when the longest TTL has expired. "+render.ThawNow,
+			"the cluster is still thawing")
 	} else if ThawObstacle(s) != nil {
 		add(levelCritical, "first decide which cluster to keep", "the cluster is restored and not yet thawed")
 	} else if s.Frozen {

@@ -19,7 +19,8 @@ func (e *Explanation) Steps() []advice.Step {
 	case e.isBlockedOnlyByRestore():
 		return []advice.Step{step("lockctl status", "see whether grants have begun")}
 	case e.isGroup():
-		all := append(e.runStep("--select ", "get one of them"), step(render.Command("resource list", e.Name), "see all"))
+		all := e.runStep("--select ", "get one of them")
+		all = append(all, step(render.Command("resource list", e.Name), "see all"))
 		return append(all, e.blockedResources().Steps()...)
 	case e.InUseBelow > 0:
 		return append(take, step(render.Command("list", e.Name+"/"), "see what is in use below it"))
