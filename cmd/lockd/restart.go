@@ -1,13 +1,17 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"net"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
+	"lockd/api"
 	"lockd/cluster/datadir"
 	"lockd/cmd/lockd/internal/config"
 	"lockd/cmd/lockd/internal/host"
@@ -38,8 +42,7 @@ func (p *program) restart(ctx context.Context, n *node) error {
 	if err != nil {
 		return err
 	}
-	isOtherFile := c.Source.File != "" && !host.IsSameFile(c.Source.File, p.installation.ConfigFile)
-	if isOtherFile && c.Socket == "" && !hasMember(c.DataDir) {
+	if isVague(c) && !hasMember(c.DataDir) {
 		fmt.Fprintf(p.stdout, "Warning: %s does not say where the node's data is, so this restarts the node at %s.\n",
 			c.Source.File, socket)
 	}
@@ -65,11 +68,7 @@ func (p *program) restart(ctx context.Context, n *node) error {
 func findNamedNode(ctx context.Context, n *node, installed *config.Config) (socket string, err error) {
 	c := n.config
 	if !namesDirectory(c, installed) {
-		isNameOfOtherFile := c.NameGiven && !c.Source.Installed
-		if !slices.Contains(c.Source.Given(), "name") && !isNameOfOtherFile {
-			return service.FindNode(ctx, c.SocketPaths(), nil)
-		}
-		return service.FindNode(ctx, c.SocketPaths(), func(id string) bool { return memberid.Name(id) == c.Name })
+		return service.FindNode(ctx, c.SocketPaths(), describedBy(c))
 	}
 	identity, err := datadir.ReadIdentity(c.DataDir)
 	switch {
@@ -85,6 +84,27 @@ func findNamedNode(ctx context.Context, n *node, installed *config.Config) (sock
 		return "", fmt.Errorf("found no running node: start it. No process uses %s", c.DataDir)
 	}
 	return findNodeOf(ctx, c, identity)
+}
+
+// isVague reports whether c comes from a file other than the installed one, and names no socket.
+func isVague(c *config.Config) bool {
+	return c.Source.File != "" && c.Socket == "" && !host.IsSameFile(c.Source.File, c.Source.Installation.ConfigFile)
+}
+
+// describedBy returns a test for the name and the peer port that the operator has given, or nil if there are none.
+// The port counts only as a last resort, because a restart may be meant to change it.
+func describedBy(c *config.Config) func(api.Member) bool {
+	hasName := slices.Contains(c.Source.Given(), "name") || c.NameGiven && !c.Source.Installed
+	_, port, _ := net.SplitHostPort(cmp.Or(c.Peer.Advertise, c.Peer.Listen))
+	hasPort := isVague(c) && port != ""
+	if !hasName && !hasPort {
+		return nil
+	}
+	return func(m api.Member) bool {
+		isOtherName := hasName && m.ID != c.Name
+		isOtherPort := hasPort && !strings.HasSuffix(m.PeerAddr, ":"+port)
+		return !isOtherName && !isOtherPort
+	}
 }
 
 // namesDirectory reports whether the operator has selected a node by its data directory, and not left that to
@@ -109,7 +129,7 @@ func namesDirectory(c, installed *config.Config) bool {
 func findNodeOf(ctx context.Context, c *config.Config, identity *datadir.Identity) (socket string, err error) {
 	sockets := c.SocketPaths()
 	slices.Reverse(sockets) // only this node can have the one in its directory
-	return service.FindNode(ctx, sockets, func(id string) bool { return id == identity.ID })
+	return service.FindNode(ctx, sockets, func(m api.Member) bool { return m.MemberID == identity.ID })
 }
 
 // isInstalledNode reports whether the node at socket has the socket or the data of the installed file. Its unit
@@ -123,6 +143,7 @@ func isInstalledNode(ctx context.Context, socket string, installed *config.Confi
 	if err != nil || identity == nil {
 		return false
 	}
-	_, err = service.FindNode(ctx, []string{socket}, func(id string) bool { return id == identity.ID })
+	isThatMember := func(m api.Member) bool { return m.MemberID == identity.ID }
+	_, err = service.FindNode(ctx, []string{socket}, isThatMember)
 	return err == nil
 }

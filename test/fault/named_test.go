@@ -52,6 +52,7 @@ const restartsOfTheOtherNode = `n1$ refused 'has no data of a node' lockd restar
 	n1$ test "$(starts)" = '1 7' && LOCKD_DATA_DIR=/var/lib/lockd lockd restart && test "$(starts)" = '2 7'
 	n1$ (cd /etc/lockd && lockd restart --config lockd.yaml) >said && ! grep Warning said
 	n1$ echo 'name: n2' >vague.yaml && refused 'another node, with the name n1' lockd restart --config vague.yaml
+	n1$ sed 's|/run/b|b|' b.yaml >vague.yaml && refused 'another node' lockd restart --config vague.yaml
 	n1$ echo 'log-level: info' >vague.yaml && lockd restart --config vague.yaml | grep 'does not say where'`
 
 const withoutALeader = `n2$ systemctl stop lockd

@@ -5,15 +5,16 @@ import (
 	"errors"
 	"fmt"
 
+	"lockd/api"
 	"lockd/client"
 	"lockd/internal/unixsocket"
 )
 
 var errOtherNode = errors.New("another node")
 
-// FindNode returns the first of the Unix sockets at which a node runs whose member id isWanted accepts. If
+// FindNode returns the first of the Unix sockets at which a node runs that isWanted accepts. If
 // isWanted is nil, any node will do.
-func FindNode(ctx context.Context, sockets []string, isWanted func(id string) bool) (socket string, err error) {
+func FindNode(ctx context.Context, sockets []string, isWanted func(api.Member) bool) (socket string, err error) {
 	var failed, other error
 	for _, path := range sockets {
 		err := checkNode(ctx, path, isWanted)
@@ -31,7 +32,7 @@ func FindNode(ctx context.Context, sockets []string, isWanted func(id string) bo
 	return "", fmt.Errorf("found no running node: start it, use sudo, or name its --socket: %w", failed)
 }
 
-func checkNode(ctx context.Context, socket string, isWanted func(id string) bool) error {
+func checkNode(ctx context.Context, socket string, isWanted func(api.Member) bool) error {
 	conn, err := unixsocket.Dial(ctx, socket)
 	if err != nil {
 		return err
@@ -52,7 +53,7 @@ func checkNode(ctx context.Context, socket string, isWanted func(id string) bool
 		return err
 	}
 	for _, m := range status.Members {
-		if m.ID == status.Node && isWanted(m.MemberID) {
+		if m.ID == status.Node && isWanted(m) {
 			return nil
 		}
 	}
