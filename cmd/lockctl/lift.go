@@ -11,6 +11,7 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
@@ -42,9 +43,9 @@ func (a *app) lift(ctx context.Context, r *request, k locks.Kind) (err error) {
 }
 
 // liftByToken follows a release by run that has ended with refusal. If --token names a persistent hold of that run
-// id, the hold is another user's, and a caller with break permission lifts it. Otherwise it returns refusal.
+// id, the hold is another user's, and a caller with break permission lifts it. Otherwise the refusal stands.
 func (a *app) liftByToken(ctx context.Context, r *request, k locks.Kind, run string, refusal error) error {
-	if !errors.Is(refusal, client.ErrNotHeld) || !r.IsSet("token") || r.IsSet("failure") {
+	if !errors.Is(refusal, client.ErrNotHeld) || !r.IsSet("token") {
 		return refusal
 	}
 	n, err := k.Get(ctx, r.cluster, r.args[0])
@@ -55,13 +56,21 @@ func (a *app) liftByToken(ctx context.Context, r *request, k locks.Kind, run str
 	if i < 0 || locks.IsAtWork(n.Holders[i]) {
 		return refusal
 	}
-	// The node would log a forbidden break as the user's fault.
 	h := k.Named(n.Name, n.Holders[i])
-	permission, err := r.cluster.Can(ctx, "", "break", api.Name{Key: h.Key, Ref: h.Ref})
-	if err != nil || !permission.Allowed {
-		return refusal
+	why := "only that user can report a --failure"
+	if !r.IsSet("failure") { // it asks first, because the node would log a forbidden break as the user's fault
+		permission, err := r.cluster.Can(ctx, "", "break", api.Name{Key: h.Key, Ref: h.Ref})
+		if err != nil {
+			return refusal
+		}
+		if permission.Allowed {
+			return a.sendLifts(ctx, r, k, []string{n.Name}, []api.Hold{h.Hold})
+		}
+		why = "you have no break permission for it"
 	}
-	return a.sendLifts(ctx, r, k, []string{n.Name}, n.Holders[i:i+1])
+	text := fmt.Sprintf("%s was not released: run %s belongs to user %s, and %s",
+		render.Name(n.Name), run, cmp.Or(h.User, api.UserNobody), why)
+	return advice.PartlyReleased(refusal, []string{text}, nil)
 }
 
 func (a *app) sendLifts(ctx context.Context, r *request, k locks.Kind, names []string, holds []api.Hold) (err error) {

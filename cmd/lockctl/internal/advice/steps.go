@@ -62,15 +62,16 @@ func holdSteps(n *locks.Entry, h api.Hold) []Step {
 	if h.Scope == api.Tree {
 		what = "the whole tree"
 	}
+	cancels := ""
+	if runsAtMostOnce(h) {
+		cancels = "; this cancels its min-hold, so the job can run again"
+	}
 	if !locks.IsAtWork(h) {
-		takeAway.Effect = "take " + what + " away from " + h.RunID + " instead, which counts as a loss"
+		takeAway.Effect = "take " + what + " away from " + h.RunID + " instead, which counts as a loss" + cancels
 		return []Step{persistentStep(n, h), takeAway}
 	}
 	takeAway.lead = "if run " + h.RunID + " hangs, stop it on its host. As a last resort, with break permission"
-	takeAway.Effect = "take " + what + " away: " + h.RunID + " stops halfway, and the next may overlap it"
-	if runsAtMostOnce(h) {
-		takeAway.Effect += "; this cancels its min-hold, so the job can run again"
-	}
+	takeAway.Effect = "take " + what + " away: " + h.RunID + " stops halfway, and the next may overlap it" + cancels
 	return []Step{takeAway}
 }
 
