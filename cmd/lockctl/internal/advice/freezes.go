@@ -170,7 +170,7 @@ func RestoreNote(restored *api.Status) string {
 	case restored == nil:
 		return ""
 	case restored.Thawing:
-		return "the cluster is thawing, and grants no lock until the longest TTL has expired. " + render.ThawNow
+		return "the cluster is thawing, and grants no lock until the longest TTL has expired"
 	}
 	return "the cluster is restored, and grants no lock until an admin runs `sudo lockctl thaw`"
 }
