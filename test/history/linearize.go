@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/anishathalye/porcupine"
 )
@@ -50,9 +51,12 @@ func (s *search) explain(ops []Op) porcupine.CheckResult {
 			seen[op.Run] = true
 		}
 	}
+	blocks := unexplainedBlocks(ops)
 	var likely, unlikely []Op
 	for _, op := range ops {
-		if op.Kind == Acquire && op.Outcome == Unknown && !seen[op.Run] {
+		isSoonAfter := func(at int64) bool { return at > op.Start && at-op.Start < int64(time.Minute) }
+		mayBeSeen := seen[op.Run] || op.Delay+op.MinHold > 0 && slices.ContainsFunc(blocks, isSoonAfter)
+		if op.Kind == Acquire && op.Outcome == Unknown && !mayBeSeen {
 			unlikely = append(unlikely, op)
 		} else {
 			likely = append(likely, op)
@@ -70,6 +74,23 @@ func (s *search) explain(ops []Op) porcupine.CheckResult {
 		}
 	}
 	return s.check(ops)
+}
+
+// unexplainedBlocks returns when answers showed a blocked name whose token no grant has. Such a holder has no run, so
+// it may be all that shows of an unanswered acquire.
+func unexplainedBlocks(ops []Op) (times []int64) {
+	isGranted := make(map[uint64]bool)
+	for _, op := range ops {
+		for _, w := range op.Wants {
+			isGranted[w.Token] = true
+		}
+	}
+	for _, op := range ops {
+		if slices.ContainsFunc(op.Holders, func(h Holder) bool { return h.Run == "" && !isGranted[h.Token] }) {
+			times = append(times, op.End)
+		}
+	}
+	return times
 }
 
 // shortest returns the last operations of the shortest prefix of the history that has no order.

@@ -71,6 +71,19 @@ func TestOneAppliedAcquireAmongManyUnansweredOnesIsFound(t *testing.T) {
 	}
 }
 
+func TestUnansweredAcquiresThatShowOnlyAsBlockedNamesAreFound(t *testing.T) {
+	s := new(script)
+	for i := range 40 {
+		s.acquire("r:top/a", fmt.Sprint("x", i), 0, shared, unknown)
+	}
+	s.session(Open, "s").acquire("r:top/b", "y", 0, in("s"), delayed, unknown)
+	s.acquire("r:top/c", "z", 0, in("s"), delayed, unknown).pause(3 * second)
+	s.read("r:top/b", Holder{Token: 1}).read("r:top/c", Holder{Token: 2}).read("r:top/a")
+	if wrong, _ := Linearize(s.ops, testBudget); len(wrong) > 0 {
+		t.Error(wrong)
+	}
+}
+
 func TestARefusalNeedsEnoughUnansweredAcquiresToReachTheLimit(t *testing.T) {
 	for count, isWrong := range []bool{true, true, false} {
 		s := new(script)
