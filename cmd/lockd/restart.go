@@ -4,14 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
-	"lockd/api"
 	"lockd/cluster/datadir"
 	"lockd/cmd/lockd/internal/config"
 	"lockd/cmd/lockd/internal/host"
@@ -91,20 +88,17 @@ func isVague(c *config.Config) bool {
 	return c.Source.File != "" && c.Socket == "" && !host.IsSameFile(c.Source.File, c.Source.Installation.ConfigFile)
 }
 
-// describedBy returns a test for the name and the peer port that the operator has given, or nil if there are none.
-// The port counts only as a last resort, because a restart may be meant to change it.
-func describedBy(c *config.Config) func(api.Member) bool {
-	hasName := slices.Contains(c.Source.Given(), "name") || c.NameGiven && !c.Source.Installed
-	_, port, _ := net.SplitHostPort(cmp.Or(c.Peer.Advertise, c.Peer.Listen))
-	hasPort := isVague(c) && port != ""
-	if !hasName && !hasPort {
-		return nil
+// describedBy returns the name and the peer address that the operator has given. The address counts only as a last
+// resort, because a restart may be meant to change it.
+func describedBy(c *config.Config) (wanted service.Wanted) {
+	isNameOfOtherFile := c.NameGiven && !c.Source.Installed
+	if isNameOfOtherFile || slices.Contains(c.Source.Given(), "name") {
+		wanted.Name = c.Name
 	}
-	return func(m api.Member) bool {
-		isOtherName := hasName && m.ID != c.Name
-		isOtherPort := hasPort && !strings.HasSuffix(m.PeerAddr, ":"+port)
-		return !isOtherName && !isOtherPort
+	if isVague(c) {
+		wanted.PeerAddr = cmp.Or(c.Peer.Advertise, c.Peer.Listen)
 	}
+	return wanted
 }
 
 // namesDirectory reports whether the operator has selected a node by its data directory, and not left that to
@@ -129,7 +123,7 @@ func namesDirectory(c, installed *config.Config) bool {
 func findNodeOf(ctx context.Context, c *config.Config, identity *datadir.Identity) (socket string, err error) {
 	sockets := c.SocketPaths()
 	slices.Reverse(sockets) // only this node can have the one in its directory
-	return service.FindNode(ctx, sockets, func(m api.Member) bool { return m.MemberID == identity.ID })
+	return service.FindNode(ctx, sockets, service.Wanted{MemberID: identity.ID})
 }
 
 // isInstalledNode reports whether the node at socket has the socket or the data of the installed file. Its unit
@@ -143,7 +137,6 @@ func isInstalledNode(ctx context.Context, socket string, installed *config.Confi
 	if err != nil || identity == nil {
 		return false
 	}
-	isThatMember := func(m api.Member) bool { return m.MemberID == identity.ID }
-	_, err = service.FindNode(ctx, []string{socket}, isThatMember)
+	_, err = service.FindNode(ctx, []string{socket}, service.Wanted{MemberID: identity.ID})
 	return err == nil
 }

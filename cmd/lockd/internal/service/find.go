@@ -1,9 +1,12 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"strings"
 
 	"lockd/api"
 	"lockd/client"
@@ -12,12 +15,24 @@ import (
 
 var errOtherNode = errors.New("another node")
 
-// FindNode returns the first of the Unix sockets at which a node runs that isWanted accepts. If
-// isWanted is nil, any node will do.
-func FindNode(ctx context.Context, sockets []string, isWanted func(api.Member) bool) (socket string, err error) {
+// Wanted describes a node. Its empty fields match any node.
+type Wanted struct {
+	MemberID, Name string
+	// Only the port of PeerAddr counts.
+	PeerAddr string
+}
+
+func (w Wanted) matches(m api.Member) bool {
+	_, port, _ := net.SplitHostPort(w.PeerAddr)
+	hasPort := port == "" || strings.HasSuffix(m.PeerAddr, ":"+port)
+	return hasPort && m.MemberID == cmp.Or(w.MemberID, m.MemberID) && m.ID == cmp.Or(w.Name, m.ID)
+}
+
+// FindNode returns the first of the Unix sockets at which the wanted node runs.
+func FindNode(ctx context.Context, sockets []string, wanted Wanted) (socket string, err error) {
 	var failed, other error
 	for _, path := range sockets {
-		err := checkNode(ctx, path, isWanted)
+		err := checkNode(ctx, path, wanted)
 		if err == nil {
 			return path, nil
 		}
@@ -32,13 +47,13 @@ func FindNode(ctx context.Context, sockets []string, isWanted func(api.Member) b
 	return "", fmt.Errorf("found no running node: start it, use sudo, or name its --socket: %w", failed)
 }
 
-func checkNode(ctx context.Context, socket string, isWanted func(api.Member) bool) error {
+func checkNode(ctx context.Context, socket string, wanted Wanted) error {
 	conn, err := unixsocket.Dial(ctx, socket)
 	if err != nil {
 		return err
 	}
 	_ = conn.Close() // nothing was sent
-	if isWanted == nil {
+	if wanted == (Wanted{}) {
 		return nil
 	}
 	node, err := connect(socket)
@@ -53,7 +68,7 @@ func checkNode(ctx context.Context, socket string, isWanted func(api.Member) boo
 		return err
 	}
 	for _, m := range status.Members {
-		if m.ID == status.Node && isWanted(m) {
+		if m.ID == status.Node && wanted.matches(m) {
 			return nil
 		}
 	}
