@@ -72,7 +72,7 @@ func TestJobsHaveTheirOwnTable(t *testing.T) {
 		"jobs/invoices ▲ failing 12 failures in a row · exit status 1 20 h ago .* 17 min in 5 h .* "+
 		`jobs/reindex ► running started \d+ min ago · ci on runner-3 8 h ago .* 25 min in 17 h .* `+
 		"jobs/certs ▲ failed 1 failure .* jobs/cleanup ■ blocked frozen · audit .* jobs/vacuum ○ new never – .* "+
-		`jobs/backup ● ok blocked until .* 5 h ago .* 42 min in 20 h \d+ min expected every 26h$`)
+		`jobs/backup ● ok done until .* 5 h ago .* 42 min in 20 h \d+ min expected every 26h$`)
 	b.sees("#list tbody .good, #list button", "^● ok$")
 	b.look("jobs")
 	b.click(".tiles .running")
