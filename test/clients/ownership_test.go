@@ -193,6 +193,32 @@ func cancelsUpgrade(x *trial) {
 	x.awaitLocks()
 }
 
+// survivesFailedReservation has a proxy end each reserved session just before the acquire that would open it.
+func survivesFailedReservation(x *trial) {
+	reserved := regexp.MustCompile(`"session": *"([^"]+)"`)
+	x.useProxy(func(node http.Handler, w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/acquire") {
+			body, _ := io.ReadAll(r.Body) // the node refuses a part
+			r.Body = io.NopCloser(bytes.NewReader(body))
+			if id := reserved.FindSubmatch(body); id != nil && bytes.Contains(body, []byte(`"open"`)) {
+				end := r.Clone(r.Context())
+				end.Method, end.URL.Path = http.MethodDelete, "/v1/sessions/"+string(id[1])
+				end.Body, end.ContentLength = http.NoBody, 0
+				node.ServeHTTP(httptest.NewRecorder(), end)
+			}
+		}
+		withoutStream(node, w, r)
+	})
+	x.occupy(name, client.Shared())
+	d := x.console()
+	run := &ownRun{d: d, id: "job", about: "failed reservation", claims: map[string]claim{}}
+	run.lock("one", "first", shared(name))
+	for _, owner := range []string{"one", "two"} {
+		run.lock(owner, "second", claim{names: []string{name}, options: options{"wait": 0}})
+		d.do(step{Do: "check", Lock: "first"}).want("valid 2")
+	}
+}
+
 // worksAtLevel1 has a proxy refuse the fields that need level 2.
 func worksAtLevel1(x *trial) {
 	newField := regexp.MustCompile(`"(withdraw|limit|any|failure|keep_on_failure)"`)

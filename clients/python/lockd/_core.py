@@ -227,10 +227,11 @@ class Core:
 
     async def _displace_rivals(self, claim: Claim) -> None:
         """Marks the claims of this process as lost whose holds `claim` has taken over, or still may."""
+        is_settled = not claim.tokens and claim.session and claim.session.is_gone  # no copy can be granted any more
         for rival in rivals(claim):
             if not rival.tokens:
                 rival.is_in_doubt = True
-            elif rival.session and not self._is_peer(rival):
+            elif rival.session and (is_settled or not self._is_peer(rival)):
                 await rival.session.audit([rival], Limit(ATTEMPT, ATTEMPT))
             elif not claim.tokens or max(rival.tokens.values()) < max(claim.tokens.values()):
                 rival.lose(TAKEN_HERE)

@@ -117,7 +117,7 @@ class Session:
         self.closing: asyncio.Task[None] | None = None
         self.closer: asyncio.Task[None] | None = None  # closes it if it stays unused
         self._seqs = Seqs()
-        self._why_over, self._is_gone = "", False
+        self._why_over, self.is_gone = "", False
         self._lease = now(), worker.stalled()  # as of the last keepalive
         self._lease_end = math.inf  # until it is open
         self._losses = 0
@@ -160,21 +160,21 @@ class Session:
     async def _close(self) -> None:
         await settle(self.opening, timeout=1)  # else the session expires unused
         self._open_limit.abort(Retry())
-        if self.id and not self._is_gone:
+        if self.id and not self.is_gone:
             try:
                 path = "/v1/sessions/" + self.id
                 await self.caller.call(Call("DELETE", path, self._cleanup_limit(), is_cleanup=True))
             except Error as error:
                 if not isinstance(error, Refused) and any(claim.tokens for claim in self.claims):
                     warn("session %s was not closed, and its locks will expire: %s", self.id, error)
-        self._is_gone = True
+        self.is_gone = True
 
     def _cleanup_limit(self) -> Limit:
         """Returns a limit that lasts until the session must have expired, even after a change of leader."""
         return Limit(until=self._has_expired)
 
     def _has_expired(self) -> bool:
-        return self._is_gone or now() > self._lease[0] + 2 * self.ttl
+        return self.is_gone or now() > self._lease[0] + 2 * self.ttl
 
     async def _open(self, reserve: bool) -> Error | None:
         program = os.path.basename(sys.argv[0]) if getattr(sys, "argv", None) else ""
@@ -253,7 +253,7 @@ class Session:
     def note_losses(self, report: dict[str, Any]) -> None:
         """Takes the response to a keepalive, or a report from the stream."""
         if report.get("ended"):
-            self._is_gone = True
+            self.is_gone = True
             return self.end(TAKEN)
         if (total := report.get("lost", 0)) <= self._losses:
             return
@@ -416,6 +416,6 @@ class Session:
                     return False
                 failure = error
             await sleep(CLOCK_TICK)
-        if failure and claim.tokens and not self._is_gone:
+        if failure and claim.tokens and not self.is_gone:
             warn("run %s has not released its lock, which will expire: %s", claim.run_id, failure)
-        return not self._is_gone
+        return not self.is_gone
