@@ -123,7 +123,7 @@ func newClient(cfg Config, tlsConfig *tls.Config, now func() time.Duration) *Cli
 		UserAgent: strings.ReplaceAll(printable(cfg.Name, maxNameBytes), " ", "-"),
 		Token:     cfg.token, TLS: tlsConfig, DialContext: cfg.DialContext,
 		PlainHTTP: cfg.PlainHTTP, OnLoss: c.onLoss, OnLanes: c.nodes.addLanes, BeforeHTTP: c.reread,
-		OnGoodbye: c.nodes.leave,
+		OnGoodbye: c.nodes.leave, BeforeStream: func() { c.process.awaitTurn() },
 	})
 	return c
 }

@@ -110,6 +110,9 @@ func (slot *streamSlot) usable() *stream {
 
 // open opens a stream to the node, and ends the attempt in its slot.
 func (t *Transport) open(node string, slot *streamSlot) {
+	if t.config.BeforeStream != nil {
+		t.config.BeforeStream()
+	}
 	ctx, cancel := context.WithTimeout(t.ctx, streamOpenTimeout)
 	defer cancel()
 	slot.isDialing.Store(true)
