@@ -245,11 +245,14 @@ func (at *node) isBetter(other *node, now time.Time) bool {
 	return !at.pausedUntil.After(now) && !at.avoidedUntil.After(now) && other.avoidedUntil.After(now)
 }
 
-// isLeader reports whether at is the last known leader.
-func (n *nodes) isLeader(at *node) bool {
+// ownIfLeader returns the client's own node if at is the last known leader, and nil otherwise.
+func (n *nodes) ownIfLeader(at *node) *node {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return at.url == n.leader
+	if at.url != n.leader {
+		return nil
+	}
+	return n.own
 }
 
 // isAlive reports whether at has answered recently and has not failed since.

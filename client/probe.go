@@ -44,13 +44,24 @@ func (c *Client) handshakeTime(r *call) time.Duration {
 	return time.Until(r.handshakeUntil)
 }
 
-// isPatient reports whether r should ask no further node while it waits for at. The leader gets no extra time for
-// its handshake, because a healthy follower also fails when the leader hangs.
+// isPatient reports whether r should make no further connection while it waits for at.
 func (c *Client) isPatient(r *call, at *node) bool {
 	if r.spareTime() > 0 {
 		return true
 	}
-	return c.handshakeTime(r) > 0 && !c.nodes.isLeader(at) && c.wire.AwaitsHandshake(at.route)
+	return c.handshakeTime(r) > 0 && c.wire.AwaitsHandshake(at.route)
+}
+
+// connectedNode returns a node that a patient r may ask while it waits for at, or nil. A healthy follower also
+// fails when the leader hangs, so the client's own node gets another chance if the leader's handshake is late.
+func (c *Client) connectedNode(r *call, at *node, asked []*node) *node {
+	if alive := c.nodes.anyAlive(asked); alive != nil || r.spareTime() > 0 {
+		return alive
+	}
+	if own := c.nodes.ownIfLeader(at); !slices.Contains(asked, own) {
+		return own
+	}
+	return nil
 }
 
 // aliveNode returns a node that answers at the moment. It asks the best one first, and
@@ -99,7 +110,7 @@ func (c *Client) aliveNode(ctx context.Context, first *node, request *call, fail
 		select {
 		case <-ticker.C:
 			if leaderless == nil && c.isPatient(request, first) {
-				if connected := c.nodes.anyAlive(asked); connected != nil {
+				if connected := c.connectedNode(request, first, asked); connected != nil {
 					ask(connected)
 				}
 			} else if !askNext() && leaderless != nil {

@@ -125,7 +125,7 @@ func TestAHolderWaitsLongerForAHandshakeThanForAConnection(t *testing.T) {
 		// The handshake ends between two ticks.
 		{"busy", 0, 4100 * time.Millisecond, 0, 1, 4100 * time.Millisecond, 4500 * time.Millisecond},
 		{"hung", 0, time.Hour, 0, 2, 4500 * time.Millisecond, 5 * time.Second},
-		{"hung leader", 0, time.Hour, 1, 2, 1500 * time.Millisecond, 2 * time.Second},
+		{"hung leader", 0, time.Hour, 1, 0, 1500 * time.Millisecond, 2 * time.Second},
 		{"off", time.Hour, 0, 0, 2, 1500 * time.Millisecond, 2 * time.Second},
 	} {
 		testenv.Bubble(t, func(t *testing.T) {
