@@ -4,11 +4,13 @@ import (
 	"bufio"
 	"bytes"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"os/exec"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -88,7 +90,8 @@ func (o *outage) abandon(conn *tls.Conn, acquire api.KeyAcquire) {
 	request, _ := http.NewRequest(http.MethodPost, "https://node/v1/keys/acquire", bytes.NewReader(body))
 	request.Header.Set("Authorization", "Bearer "+user.Token)
 	request.Header.Set("Content-Type", "application/json")
-	if err := request.Write(conn); err != nil {
+	// A node that has dropped the connection may reset it as soon as the cable is back.
+	if err := request.Write(conn); err != nil && !errors.Is(err, syscall.ECONNRESET) {
 		o.Fatal(err)
 	}
 	_ = conn.NetConn().Close() // the kernel keeps sending
