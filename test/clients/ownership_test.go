@@ -193,18 +193,54 @@ func cancelsUpgrade(x *trial) {
 	x.awaitLocks()
 }
 
+// bodyOf returns the body of a request, and leaves it for the node to read.
+func bodyOf(r *http.Request) []byte {
+	body, _ := io.ReadAll(r.Body) // the node refuses a part
+	r.Body = io.NopCloser(bytes.NewReader(body))
+	return body
+}
+
+// endSessionOf ends the session that the body of a request names.
+func endSessionOf(node http.Handler, r *http.Request, body []byte) {
+	if id := regexp.MustCompile(`"session": *"([^"]+)"`).FindSubmatch(body); id != nil {
+		end := r.Clone(r.Context())
+		end.Method, end.URL.Path = http.MethodDelete, "/v1/sessions/"+string(id[1])
+		end.Body, end.ContentLength = http.NoBody, 0
+		node.ServeHTTP(httptest.NewRecorder(), end)
+	}
+}
+
+// knowsLossToEndedSession has a proxy keep back the grant of an upgrade, and end its session. Reads are slow,
+// so a client that asks the cluster in the background learns of the loss too late.
+func knowsLossToEndedSession(x *trial) {
+	var withholds atomic.Bool
+	x.useProxy(func(node http.Handler, w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/acquire") && withholds.Swap(false) {
+			body := bodyOf(r)
+			node.ServeHTTP(httptest.NewRecorder(), r)
+			endSessionOf(node, r, body)
+			panic(http.ErrAbortHandler)
+		}
+		if r.URL.Path == "/v1/runs" {
+			time.Sleep(500 * time.Millisecond)
+		}
+		withoutStream(node, w, r)
+	})
+	d := x.console()
+	run := &ownRun{d: d, id: "job", about: "ended session", claims: map[string]claim{}}
+	run.lock("one", "first", shared(name))
+	withholds.Store(true)
+	latest := claim{names: []string{name}, options: options{"latest": true}}
+	d.do(run.step("two", "second", latest)).want("refused session_not_found .*|held .*")
+	d.do(step{Do: "check", Lock: "first"}).want("lost .*")
+}
+
 // survivesFailedReservation has a proxy end each reserved session just before the acquire that would open it.
 func survivesFailedReservation(x *trial) {
-	reserved := regexp.MustCompile(`"session": *"([^"]+)"`)
 	x.useProxy(func(node http.Handler, w http.ResponseWriter, r *http.Request) {
 		if strings.HasSuffix(r.URL.Path, "/acquire") {
-			body, _ := io.ReadAll(r.Body) // the node refuses a part
-			r.Body = io.NopCloser(bytes.NewReader(body))
-			if id := reserved.FindSubmatch(body); id != nil && bytes.Contains(body, []byte(`"open"`)) {
-				end := r.Clone(r.Context())
-				end.Method, end.URL.Path = http.MethodDelete, "/v1/sessions/"+string(id[1])
-				end.Body, end.ContentLength = http.NoBody, 0
-				node.ServeHTTP(httptest.NewRecorder(), end)
+			if body := bodyOf(r); bytes.Contains(body, []byte(`"open"`)) {
+				endSessionOf(node, r, body)
 			}
 		}
 		withoutStream(node, w, r)

@@ -76,6 +76,7 @@ var scenarios = []struct {
 	{name: "knows what a request that it gave up has done to its run", run: knowsLossesOfAbandonedRequests},
 	{name: "withdraws a cancelled upgrade", run: cancelsUpgrade},
 	{name: "keeps the locks of a run whose reservation fails", run: survivesFailedReservation},
+	{name: "knows of a loss to a request whose session has ended", run: knowsLossToEndedSession},
 	{name: "locks safely at level 1", run: worksAtLevel1},
 	{name: "keeps its time limit without a quorum", run: limitsWaitWithoutQuorum},
 	{name: "keeps its time limit if all nodes are silent", run: limitsWaitInSilence},

@@ -109,6 +109,8 @@ class Core:
                     return claim
                 except Error as error:
                     ending = self._end(claim)
+                    if claim.session and claim.session.is_gone and any(rival.tokens for rival in rivals(claim)):
+                        await settle(ending)  # the run's other locks must know of a loss before the call returns
                     is_changed = ticket.drop_refused_outer_run(error) or self._drop_refused_wait(error)
                     if is_changed:
                         continue
