@@ -222,7 +222,7 @@ func knowsLossToEndedSession(x *trial) {
 			panic(http.ErrAbortHandler)
 		}
 		if r.URL.Path == "/v1/runs" {
-			time.Sleep(500 * time.Millisecond)
+			x.idle(500 * time.Millisecond)
 		}
 		withoutStream(node, w, r)
 	})
