@@ -36,6 +36,7 @@ var samples = []sample{
 	{"0.6.1", 5, 58},
 	{"0.7.0", 5, 58},
 	{"0.8.0", 5, 58},
+	{"0.9.0", 5, 58},
 }
 
 // forEachSample runs test with a cluster of one that is not started, and the folder of an unpacked sample.
