@@ -12,6 +12,7 @@ import (
 	"lockd/cmd/lockd/internal/config"
 	"lockd/cmd/lockd/internal/service"
 	"lockd/internal/clusterkey"
+	"lockd/test/testenv"
 )
 
 // systemd does not run in a test, so systemctl is a script that notes its arguments.
@@ -23,7 +24,7 @@ func TestInitStartsTheInstalledService(t *testing.T) {
 		echo "$@" >>"$CALLED"
 		while read -r verb rest; do [ "$verb" != enable ] || exit 0; done <"$CALLED"
 		exit 1`
-	if err := os.WriteFile(filepath.Join(folder, "systemctl"), []byte(script), 0o700); err != nil {
+	if err := testenv.WriteProgram(filepath.Join(folder, "systemctl"), script); err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("PATH", folder)

@@ -22,6 +22,7 @@ import (
 	"lockd/gate"
 	"lockd/test/httpcall"
 	"lockd/test/real"
+	"lockd/test/testenv"
 )
 
 // nextLevel is an invented level, made by the recipe in CONTRIBUTING.md. An acquire may be urgent. From
@@ -67,7 +68,7 @@ func buildNextLevel(t *testing.T) string {
 }
 
 func writeFile(t *testing.T, path, content string) {
-	if err := os.WriteFile(path, []byte(content), 0o755); err != nil {
+	if err := testenv.WriteProgram(path, content); err != nil {
 		t.Fatal(err)
 	}
 }

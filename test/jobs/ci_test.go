@@ -7,11 +7,11 @@ import (
 	"regexp"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
 	"lockd/test/real"
+	"lockd/test/testenv"
 )
 
 // hostTime is how long a host of a rollout takes. It is less than a runner waits for one process.
@@ -71,9 +71,7 @@ func newPipeline(s *scene, r runner) *pipeline {
 }
 
 func (p *pipeline) writeScript(name, text string) {
-	syscall.ForkLock.RLock() // a child that inherits the open file would keep it from being executed
-	defer syscall.ForkLock.RUnlock()
-	p.check(os.WriteFile(filepath.Join(filepath.Dir(p.journal), name), []byte("#!/bin/sh\n"+text+"\n"), 0o755))
+	p.check(testenv.WriteProgram(filepath.Join(filepath.Dir(p.journal), name), "#!/bin/sh\n"+text+"\n"))
 }
 
 // push starts a job. All have the same user, as --latest requires.

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"lockd/test/real"
+	"lockd/test/testenv"
 )
 
 func TestScriptsUseTheChosenPrograms(t *testing.T) {
@@ -40,7 +41,7 @@ func wantChosenPrograms(t *testing.T, test string) {
 		text := fmt.Sprintf("#!/bin/sh\necho \"$0\" >%s.ran\nexec %s \"$@\"\n",
 			quote(wrapper), quote(filepath.Join(string(binaries), name)))
 		relative, err := filepath.Rel(real.Root(), wrapper)
-		if err := errors.Join(err, os.WriteFile(wrapper, []byte(text), 0o755)); err != nil {
+		if err := errors.Join(err, testenv.WriteProgram(wrapper, text)); err != nil {
 			t.Fatal(err)
 		}
 		env = append(env, strings.ToUpper(name)+"_BINARY="+relative)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"lockd/test/real"
+	"lockd/test/testenv"
 )
 
 const ctrlC, ctrlZ, ctrlBackslash = "\x03", "\x1a", "\x1c"
@@ -92,7 +93,7 @@ var scenes = []scene{
 func (s scene) play(t *testing.T, shell string, env []string) (log, shown string) {
 	dir := t.TempDir()
 	for name, text := range jobs {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/bash\n"+text+"\n"), 0o755); err != nil {
+		if err := testenv.WriteProgram(filepath.Join(dir, name), "#!/bin/bash\n"+text+"\n"); err != nil {
 			t.Fatal(err)
 		}
 	}

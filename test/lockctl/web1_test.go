@@ -2,11 +2,11 @@ package lockctl
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"testing"
 
 	"lockd/test/real"
+	"lockd/test/testenv"
 )
 
 // remoteDeploy is deploy.sh on web1. It writes its argument to the file version. If it finds the file
@@ -33,7 +33,7 @@ share_connections() { printf 'ControlMaster auto\nControlPersist 90\nControlPath
 // directory $web1 is its $HOME, and contains deploy.sh.
 func startWeb1(t *testing.T) []step {
 	dir := real.PublicDir(t)
-	if err := os.WriteFile(filepath.Join(dir, "deploy.sh"), []byte(remoteDeploy), 0o755); err != nil {
+	if err := testenv.WriteProgram(filepath.Join(dir, "deploy.sh"), remoteDeploy); err != nil {
 		t.Fatal(err)
 	}
 	sshd := real.StartSSHD(t, "HOME="+dir, fmt.Sprintf("PATH=%s:%s:/usr/bin:/bin", dir, binaries))

@@ -120,8 +120,8 @@ func (s *SSHD) writeFiles(port int, env []string) {
 	for _, client := range []string{"ssh", "scp", "sftp"} {
 		program, err := exec.LookPath(client)
 		s.check(err)
-		script := fmt.Appendf(nil, "#!/bin/sh\nexec %q -F %q \"$@\"\n", program, s.Config)
-		s.check(os.WriteFile(filepath.Join(s.Bin, client), script, 0o755))
+		script := fmt.Sprintf("#!/bin/sh\nexec %q -F %q \"$@\"\n", program, s.Config)
+		s.check(testenv.WriteProgram(filepath.Join(s.Bin, client), script))
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"lockd/test/real"
+	"lockd/test/testenv"
 )
 
 // A clone is a new git repository that contains a copy of the directory scripts.
@@ -63,7 +64,7 @@ func (c clone) write(file, text string) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		c.Fatal(err)
 	}
-	if err := os.WriteFile(path, []byte(text), 0o755); err != nil {
+	if err := testenv.WriteProgram(path, text); err != nil {
 		c.Fatal(err)
 	}
 }
