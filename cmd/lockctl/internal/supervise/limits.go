@@ -34,6 +34,8 @@ const (
 	// minPause and maxPause bound the pause between two looks at the process tree.
 	minPause = 2 * time.Millisecond
 	maxPause = 50 * time.Millisecond
+	// maxQueuedStatuses is how many children can be reaped while the supervisor is busy.
+	maxQueuedStatuses = 1024
 	// maxNames is how many processes a message names.
 	maxNames = 10
 )

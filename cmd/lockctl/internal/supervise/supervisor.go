@@ -41,12 +41,14 @@ type supervisor struct {
 	killAt time.Duration
 	// lateSince is when the deadline was first seen to be over, or 0.
 	lateSince time.Duration
+	// lastStatusAt is when a child last exited or was paused.
+	lastStatusAt time.Duration
 }
 
 func newSupervisor(parent link) *supervisor {
 	return &supervisor{
-		parent: parent, orders: make(chan order), statuses: make(chan childStatus), callerGroup: syscall.Getpgrp(),
-		relay: newRelay(), asked: make(stopRequests), state: running,
+		parent: parent, orders: make(chan order), statuses: make(chan childStatus, maxQueuedStatuses),
+		callerGroup: syscall.Getpgrp(), relay: newRelay(), asked: make(stopRequests), state: running,
 		history: signalHistory{interrupted: make(stopRequests)},
 	}
 }
@@ -66,11 +68,7 @@ func (s *supervisor) run() {
 			}
 			s.obey(o)
 		case c, open := <-s.statuses:
-			if !open {
-				s.statuses = nil
-			} else if c.pid == s.tree.command {
-				s.commandChanged(c)
-			}
+			s.takeStatuses(c, open)
 		case received := <-s.relay.own:
 			s.relay.note(received.(syscall.Signal), atSupervisor)
 		case witnessed := <-s.relay.witness.signals():
@@ -103,7 +101,10 @@ func (s *supervisor) handle(e event) {
 	case killing:
 		s.beginKilling()
 	case finished:
-		s.outcome.EndedAt = uptime()
+		s.outcome.EndedAt = s.lastStatusAt
+		if !adopts { // the last process may not have been a child
+			s.outcome.EndedAt = uptime()
+		}
 		s.dismissWitness()
 		s.report(reportFinished, "")
 	}
@@ -143,12 +144,30 @@ func (s *supervisor) obey(o order) {
 	}
 }
 
+// takeStatuses handles what was received from s.statuses, and everything that is queued there. During a stop, act
+// lists all processes of the machine, which is too slow to do for each child. But act must follow any exit at once:
+// the child may have left a new process.
+func (s *supervisor) takeStatuses(c childStatus, open bool) {
+	for open {
+		s.lastStatusAt = c.at
+		if c.pid == s.tree.command {
+			s.commandChanged(c)
+		}
+		select {
+		case c, open = <-s.statuses:
+		default:
+			return
+		}
+	}
+	s.statuses = nil
+}
+
 func (s *supervisor) commandChanged(c childStatus) {
 	switch {
 	case c.hasExited():
 		s.tree.command = 0
 		s.outcome.Status = c.status
-		s.outcome.EndedAt = uptime()
+		s.outcome.EndedAt = c.at
 		s.report(reportExited, "")
 		s.handle(commandExited)
 	case c.stopSignal() != syscall.SIGSTOP && s.Deadline != 0:

@@ -5,6 +5,7 @@ import (
 	"os"
 	"slices"
 	"syscall"
+	"time"
 )
 
 // A tree finds the processes of a job.
@@ -92,6 +93,8 @@ func (t *tree) isEmpty() bool {
 type childStatus struct {
 	pid    int
 	status syscall.WaitStatus
+	// at is the uptime at which the system reported it.
+	at time.Duration
 }
 
 func (c childStatus) hasExited() bool { return c.status.Exited() || c.status.Signaled() }
@@ -113,7 +116,7 @@ func reap(changed func(childStatus)) {
 		var status syscall.WaitStatus
 		pid, err := syscall.Wait4(-1, &status, syscall.WUNTRACED, nil)
 		if err == nil {
-			changed(childStatus{pid, status})
+			changed(childStatus{pid, status, uptime()})
 		} else if !errors.Is(err, syscall.EINTR) {
 			return
 		}
