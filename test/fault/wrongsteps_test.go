@@ -48,12 +48,15 @@ const lostAddress = `n3$ metrics() { curl -s --unix-socket /run/lockd/lockd.sock
 
 // jobsOnACutFollower runs three jobs on n3: through its socket, through its port, where the job learns the
 // other nodes, and with all addresses. The last two have shorter TTLs, so they would lose their locks first.
+// The cut waits until the jobs have asked for the voters twice. The first question may follow the grant, and gets
+// an empty list if the node is still collecting the addresses for another job.
 const jobsOnACutFollower = `n1? lockctl leader transfer n1; lockctl check | grep 'OK: leader n1'
 	n3$ job() { lockctl run "$@" -- sh -c 'echo >>held; until test -e finish; do sleep 0.1; done' &>>jobs.log; }
 	n3$ job prod/a --ttl 25s --addr unix:/run/lockd/lockd.sock & socket=$!
 	n3$ job prod/b --ttl 20s --credentials ci.lockd --addr https://10.0.0.3:7410 & port=$!
 	n3$ job prod/c --ttl 20s --credentials ci.lockd & all=$!
 	n3? test $(wc -l <held) = 3
+	n3$ sleep 6
 	n3$ for port_of in --sport --dport; do iptables -A INPUT -s 10.0.0.1 -p tcp $port_of 7411 -j DROP; done
 	n3? ! kill -0 $socket
 	n3$ touch finish; cat jobs.log; for pid in $socket $port $all; do wait $pid; printf '%d ' $?; done; echo exits
