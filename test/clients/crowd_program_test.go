@@ -19,6 +19,9 @@ const (
 	// cleanUpTime is how long a client may take to withdraw a request. It is below two thirds of the programs'
 	// TTL of 45 s, so a lock that was just left behind cannot expire meanwhile.
 	cleanUpTime = 20 * time.Second
+	// settleTime is the pause before a measurement. The Java client's timers refer to a lock for up to 0.5 s after
+	// its release, and on a quiet machine all batches of the round "growth" would fit into that time.
+	settleTime = time.Second
 )
 
 // crowdRun is one program of testdata/crowd, with a cluster of its own.
@@ -136,6 +139,7 @@ func (c *crowdRun) watchStarvation() func() time.Duration {
 }
 
 func (c *crowdRun) measure() (usage crowdUsage) {
+	c.idle(settleTime)
 	c.program.tell("measure")
 	select {
 	case usage = <-c.usage:

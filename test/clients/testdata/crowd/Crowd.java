@@ -1,4 +1,5 @@
 import java.lang.management.ManagementFactory;
+import java.lang.management.MemoryType;
 import java.time.Duration;
 import java.util.Scanner;
 import java.util.concurrent.Executors;
@@ -20,14 +21,19 @@ final class Crowd {
         while (lines.hasNextLine()) {
             String line = lines.nextLine();
             if (line.equals("measure")) {
-                System.gc();
-                long heap = ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed();
-                System.out.println("usage " + heap + " 0");
+                System.out.println("usage " + liveHeap() + " 0");
             } else {
                 new Thread(() -> callEach(line)).start();
             }
         }
         System.exit(0);
+    }
+
+    /** The current usage would include the allocation buffer of each thread that has run since the collection. */
+    private static long liveHeap() {
+        System.gc();
+        return ManagementFactory.getMemoryPoolMXBeans().stream().filter(pool -> pool.getType() == MemoryType.HEAP)
+                .mapToLong(pool -> pool.getCollectionUsage().getUsed()).sum();
     }
 
     private static void callEach(String line) {
