@@ -9,6 +9,10 @@ import "slices"
 // MaxLevel is the highest level that this build knows.
 const MaxLevel = 5
 
+// MinLevel is the lowest level at which this build serves. It replays the logs of all levels, but its leader raises
+// a lower one before it takes a request. So only this package and fsm know what the lower levels lack.
+const MinLevel = 5
+
 // RaiseLevel lets the behaviour of a higher level begin with the next command. Every member must know
 // that level. Only admins may send it.
 type RaiseLevel struct{ Level uint32 }
@@ -33,7 +37,7 @@ func (c *Command) Needs() (level uint32, feature string) {
 	case *ResetBuildNumber:
 		return 5, "a build number"
 	case *StepClock:
-		return StepClockLevel, "a step of the clock"
+		return 5, "a step of the clock"
 	case *SetFreeze, *Unfreeze:
 		return 4, "freezes"
 	case *TrimHistory:

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"lockd/api"
+	"lockd/gate"
 	"lockd/internal/clusterkey"
 	"lockd/internal/memberid"
 	"lockd/test/real"
@@ -51,7 +52,9 @@ func accepts(t *testing.T, n *real.Node, keys *clusterkey.Keys) bool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := peer.Listen(peer.Config{Addr: "127.0.0.1:0", ID: id, Keys: func() *clusterkey.Keys { return keys }, Book: book})
+	p, err := peer.Listen(peer.Config{
+		Addr: "127.0.0.1:0", ID: id, Keys: func() *clusterkey.Keys { return keys }, Book: book, MaxLevel: gate.MaxLevel,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

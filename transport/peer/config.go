@@ -29,6 +29,13 @@ type Membership interface {
 	Level() uint32
 }
 
+// noMembership is the Membership of a port without a log. It refuses no node.
+type noMembership struct{}
+
+func (noMembership) RemovalAdvice(string) string             { return "" }
+func (noMembership) CheckJoin(string, uint64) (string, bool) { return "", true }
+func (noMembership) Level() uint32                           { return 0 }
+
 // A Config says who this node is and how it listens. A duration of zero takes the
 // value of DefaultConfig.
 type Config struct {
@@ -53,20 +60,11 @@ type Config struct {
 	Checker *clonecheck.Checker
 	// Membership is optional.
 	Membership Membership
-	// RemovalAdvice, CheckJoin and Level stand for the methods of Membership, if that is nil. Each is
-	// optional.
-	RemovalAdvice func(id string) string
-	CheckJoin     func(id string, nonce uint64) (refusal string, known bool)
-	Level         func() uint32
-	// MaxLevel is the highest level that this build knows. It is optional.
-	MaxLevel uint32
+	// MaxLevel is the highest level that this build knows. The port works only with nodes that know MinLevel.
+	MinLevel, MaxLevel uint32
 	// OnRefused is called when another node has refused this one for good: with ErrRemoved, ErrSuperseded
 	// or ErrBelowLevel. It may be called more than once and must not block. It is optional.
 	OnRefused func(error)
-	// Spares reports whether a member of the cluster that this one was restored from may go on for now. It
-	// is then refused with ErrOtherCluster in place of ErrSuperseded. isRunning is false for a member that
-	// is just starting. Spares must not block. It is optional, and unused if there is a Guard.
-	Spares func(isRunning bool) bool
 	// Guard judges the calls of other clusters. It is optional.
 	Guard *othercluster.Guard
 	// AdoptAddress is called with an address of this port at which a newcomer has reached it, after the
@@ -133,23 +131,11 @@ func (c Config) withDefaults() Config {
 	if c.Logger == nil {
 		c.Logger = hclog.NewNullLogger()
 	}
-	if m := c.Membership; m != nil {
-		c.RemovalAdvice, c.CheckJoin, c.Level = m.RemovalAdvice, m.CheckJoin, m.Level
-	}
-	if c.RemovalAdvice == nil {
-		c.RemovalAdvice = func(string) string { return "" }
-	}
-	if c.CheckJoin == nil {
-		c.CheckJoin = func(string, uint64) (string, bool) { return "", true }
+	if c.Membership == nil {
+		c.Membership = noMembership{}
 	}
 	if c.HasBegun == nil {
 		c.HasBegun = func() bool { return true }
-	}
-	if c.Level == nil {
-		c.Level = func() uint32 { return 0 }
-	}
-	if c.Spares == nil {
-		c.Spares = func(bool) bool { return false }
 	}
 	if c.OnRefused == nil {
 		c.OnRefused = func(error) {}

@@ -28,6 +28,27 @@ func (levelTwo) CheckJoin(_ string, nonce uint64) (string, bool) {
 	return "", true
 }
 
+// removing is the Membership of a cluster that has removed the members for which it returns true.
+type removing struct {
+	noMembership
+	isRemoved func(id string) bool
+}
+
+func (m removing) RemovalAdvice(id string) string {
+	if m.isRemoved(id) {
+		return "run lockd join"
+	}
+	return ""
+}
+
+// checkingJoins is a Membership with its own CheckJoin.
+type checkingJoins struct {
+	noMembership
+	check func(nonce uint64) (refusal string)
+}
+
+func (m checkingJoins) CheckJoin(_ string, nonce uint64) (string, bool) { return m.check(nonce), true }
+
 func TestMembershipDecidesWhomThePortRefuses(t *testing.T) {
 	server := listen(t, func(c *Config) { c.Membership = levelTwo{} })
 	for _, c := range []struct {

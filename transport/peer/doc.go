@@ -8,7 +8,8 @@
 // Start reading at Listen and Peer.Send. The purposes of connections, in handshake.go, show what
 // else members say to each other: greet.go exchanges their addresses, meet.go looks for copies,
 // redeem.go gives the cluster's key to a newcomer, and reach.go lets it test the network before it joins.
-// trial.go tests it for a member. outsiders.go notices the members of another cluster.
+// trial.go tests it for a member. outsiders.go notices the members of another cluster, and levels.go builds that
+// are too old.
 //
 // # Guarantees
 //

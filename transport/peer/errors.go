@@ -22,8 +22,8 @@ var (
 	ErrRefused = errors.New("peer refused the connection")
 	// ErrOtherCluster: the two nodes belong to different clusters.
 	ErrOtherCluster = errors.New("other cluster")
-	// ErrOtherVersion: the two nodes speak different protocol versions.
-	ErrOtherVersion = errors.New("other protocol version")
+	// ErrOtherVersion: the two nodes speak different protocol versions, or one is below the other's Config.MinLevel.
+	ErrOtherVersion = errors.New("incompatible version")
 	// ErrRemoved: one of the two nodes has been removed from the cluster.
 	ErrRemoved = errors.New("member removed")
 	// ErrSuperseded: a restored cluster has taken the place of the dialling node's.

@@ -161,7 +161,7 @@ func (p *Peer) knownAddresses() []string {
 	return slices.DeleteFunc(slices.Compact(addresses), func(address string) bool { return address == own })
 }
 
-func (p *Peer) isRemoved(id string) bool { return p.config.RemovalAdvice(id) != "" }
+func (p *Peer) isRemoved(id string) bool { return p.config.Membership.RemovalAdvice(id) != "" }
 
 // forgetAllRemoved looks for members that have left the cluster until the port is closed.
 func (p *Peer) forgetAllRemoved() {

@@ -45,18 +45,18 @@ type hello struct {
 	Cluster string `json:"cluster,omitempty"`
 	// MaxLevel is as in Config.
 	MaxLevel uint32 `json:"max_level,omitempty"`
-	// Running says that the node has finished its start. Versions up to 0.3.0 do not tell.
+	// Running says that the node has finished its start.
 	Running bool `json:"running,omitempty"`
-	// Empty is set if the node has no log yet. Versions up to 0.4.0 do not tell.
+	// Empty is set if the node has no log yet.
 	Empty bool `json:"empty,omitempty"`
-	// Callers are those that the node's Config.Guard remembers. Versions up to 0.4.0 ignore them.
+	// Callers are those that the node's Config.Guard remembers.
 	Callers []string `json:"callers,omitempty"`
 	// Ticket shows that this process is the one that the other node has met.
 	Ticket string              `json:"ticket,omitempty"`
 	Book   []addressbook.Entry `json:"book,omitempty"`
 	// Nonce is that of a newcomer, see RedeemToken.
 	Nonce uint64 `json:"nonce,omitempty"`
-	// Dial and ReachedAt are the requests of AskToDial and SuggestAddress. Version 0.1.0 ignores them.
+	// Dial and ReachedAt are the requests of AskToDial and SuggestAddress.
 	Dial      *addressbook.Entry `json:"dial,omitempty"`
 	ReachedAt string             `json:"reached_at,omitempty"`
 }
@@ -308,6 +308,9 @@ func (p *Peer) dialAddress(ctx context.Context, address, id string, h hello) (*m
 		return nil, nil, fmt.Errorf("handshake with %s: %w", address, err)
 	}
 	conn, err := p.track(secure)
+	if err == nil && h.Purpose != purposeGreet { // a restore must find the old cluster, whatever that runs
+		err = p.checkLevel(conn.caller.ID)
+	}
 	if err != nil {
 		_ = conn.Close()
 		return nil, nil, fmt.Errorf("handshake with %s: %w", address, err)
@@ -347,6 +350,7 @@ func (p *Peer) acceptHandshake(raw net.Conn, from string) (*memberConn, *hello, 
 		if err := readMessage(conn, h); err != nil {
 			return err
 		}
+		p.noteLevel(conn, h.MaxLevel)
 		timeout.Stop() // Membership.CheckJoin may wait for a slow disk
 		w := welcome{Version: protocolVersion, Cluster: p.config.ClusterID}
 		verdict := p.judgeHello(Outsider{IP: from, ID: conn.caller.ID}, h)
@@ -391,12 +395,11 @@ func (p *Peer) refuse(conn *memberConn, h *hello, expired error, v othercluster.
 	case !isSameCluster:
 		return refusedCluster, fmt.Sprintf("%s belongs to cluster %q, %s to %q", caller.ID, h.Cluster, self, p.config.ClusterID)
 	case p.isRemoved(caller.ID):
-		return refusedRemoved, p.config.RemovalAdvice(caller.ID)
+		return refusedRemoved, p.config.Membership.RemovalAdvice(caller.ID)
 	case caller.Newcomer != (h.Purpose == purposeJoin) || !p.serves(h.Purpose):
 		return refusedNotServing, fmt.Sprintf("%s does not serve %q connections now", self, h.Purpose)
-	case h.MaxLevel != 0 && h.MaxLevel < p.config.Level():
-		return refusedLevel, fmt.Sprintf("the cluster has finished the upgrade to level %d, and %s knows level %d; install the version that the others run",
-			p.config.Level(), caller.ID, h.MaxLevel)
+	case h.MaxLevel < max(p.config.MinLevel, p.config.Membership.Level()):
+		return p.refuseLevel(caller.ID, h.MaxLevel)
 	case caller.Newcomer:
 		return p.refuseNewcomer(caller.ID, h.Nonce)
 	case needsMeeting && !p.joinMeeting(conn, h.Ticket):
@@ -423,7 +426,7 @@ func (p *Peer) refusePredecessor(id string, v othercluster.Verdict) (refusal, re
 
 // refuseNewcomer is refuse for a node with a valid join token.
 func (p *Peer) refuseNewcomer(id string, nonce uint64) (refusal, reason string) {
-	switch reason, known := p.config.CheckJoin(id, nonce); {
+	switch reason, known := p.config.Membership.CheckJoin(id, nonce); {
 	case !known:
 		return refusedNotServing, p.config.ID + " has not caught up with a leader"
 	case reason != "":
@@ -441,7 +444,6 @@ func (p *Peer) answer(conn *memberConn, h *hello, w *welcome) {
 		p.learnCallers(h.Cluster, h.Callers)
 		w.Callers = p.rememberedCallers()
 		p.meetCaller(conn.caller.ID, h)
-		p.noteGreeting(conn.caller.ID, h)
 		if h.Dial != nil {
 			w.Dialled = p.dialForCaller(h.Dial)
 		}

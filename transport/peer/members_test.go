@@ -75,12 +75,7 @@ func TestMembersPassOnWhereTheOthersAre(t *testing.T) {
 func TestARemovedMemberIsToldSo(t *testing.T) {
 	var removed string
 	server := serve(t, handlerNever(t), func(c *Config) {
-		c.RemovalAdvice = func(id string) string {
-			if id == removed {
-				return "run lockd join"
-			}
-			return ""
-		}
+		c.Membership = removing{isRemoved: func(id string) bool { return id == removed }}
 	})
 	told := make(chan error, 9)
 	client := listen(t, func(c *Config) { c.OnRefused = func(err error) { told <- err } })
@@ -97,12 +92,7 @@ func TestANewcomerHearsNothingOfAMemberThatWasJustRemoved(t *testing.T) {
 	var removed atomic.Value
 	removed.Store("")
 	member := listen(t, func(c *Config) {
-		c.RemovalAdvice = func(id string) string {
-			if id == removed.Load() {
-				return "run lockd join"
-			}
-			return ""
-		}
+		c.Membership = removing{isRemoved: func(id string) bool { return id == removed.Load() }}
 	})
 	former, newcomer := listen(t, func(*Config) {}), listen(t, func(*Config) {})
 	if _, err := former.Greet(t.Context(), member.Addr()); err != nil {
@@ -139,12 +129,7 @@ func TestAConnectedMemberSoonLearnsThatItWasRemoved(t *testing.T) {
 	removed.Store("")
 	first := listen(t, func(c *Config) {
 		checked(t, c)
-		c.RemovalAdvice = func(id string) string {
-			if id == removed.Load() {
-				return "run lockd join"
-			}
-			return ""
-		}
+		c.Membership = removing{isRemoved: func(id string) bool { return id == removed.Load() }}
 	})
 	told := make(chan error, 99)
 	second := listen(t, func(c *Config) {
@@ -176,12 +161,12 @@ func TestAConnectedMemberSoonLearnsThatItWasRemoved(t *testing.T) {
 func TestAnInvitationIsGoodForJoiningOnly(t *testing.T) {
 	used := false
 	server := serve(t, handlerNever(t), func(c *Config) {
-		c.CheckJoin = func(_ string, nonce uint64) (string, bool) {
+		c.Membership = checkingJoins{check: func(nonce uint64) string {
 			if used && nonce != 7 {
-				return "used by another machine", true
+				return "used by another machine"
 			}
-			return "", true
-		}
+			return ""
+		}}
 	})
 	id, err := memberid.New("n9", rand.Reader)
 	if err != nil {

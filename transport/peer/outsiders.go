@@ -41,11 +41,8 @@ func (p *Peer) judgeHello(o Outsider, h *hello) othercluster.Verdict {
 func (p *Peer) judge(o Outsider, call othercluster.Call) othercluster.Verdict {
 	call.From = o.String()
 	verdict, isNews := othercluster.Report, false
-	switch {
-	case p.config.Guard != nil:
+	if p.config.Guard != nil {
 		verdict, isNews = p.config.Guard.Judge(call)
-	case call.IsOld && !p.config.Spares(!call.IsStarting):
-		verdict = othercluster.Stop
 	}
 	if isNews {
 		p.greetSoon()

@@ -55,8 +55,6 @@ type Peer struct {
 	callers chan addressbook.Entry // members that have just greeted this one
 	stopped chan string            // see Stopped
 
-	// greetedAt has the address at which each member has last greeted a node without a cluster, by id.
-	greetedAt sync.Map
 	// calledFrom has the netip.Addr from which each member has last connected, by id.
 	calledFrom sync.Map
 	outsiders  outsiders
@@ -70,6 +68,7 @@ type Peer struct {
 	links    map[string]*link         // by member id
 	conns    map[*memberConn]struct{} // the open ones
 	troubles map[string]error         // why a member cannot be reached, by id
+	tooOld   map[string]uint32        // the level of each member that has stated one below Config.MinLevel
 }
 
 // Listen opens the peer port and accepts raft connections. It refuses links with
@@ -88,7 +87,7 @@ func Listen(config Config) (*Peer, error) {
 		config: config, listener: listener, news: make(chan struct{}, 1), unmet: make(chan struct{}, 1),
 		callers: make(chan addressbook.Entry, maxAccepted), links: make(map[string]*link), conns: make(map[*memberConn]struct{}),
 		troubles: make(map[string]error), accepted: limiter.New(maxAccepted, maxAcceptedFrom), turns: turns.New(),
-		stopped: make(chan string, maxStopped), unsaved: make(chan struct{}, 1),
+		stopped: make(chan string, maxStopped), unsaved: make(chan struct{}, 1), tooOld: make(map[string]uint32),
 	}
 	p.ctx, p.end = context.WithCancelCause(context.Background())
 	p.resolver = &resolver{
@@ -115,6 +114,9 @@ func (p *Peer) Err() error { return errors.Join(p.accepting.Err(), p.saving.Err(
 
 // Trouble says why this node could not reach a member when it last tried, nil if it could.
 func (p *Peer) Trouble(id string) error {
+	if err := p.checkLevel(id); err != nil {
+		return err
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.withSource(id, p.troubles[id])

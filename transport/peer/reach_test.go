@@ -5,7 +5,6 @@ import (
 	"net"
 	"strings"
 	"testing"
-	"time"
 
 	"lockd/transport/peer/addressbook"
 )
@@ -32,20 +31,6 @@ func TestAMemberDialsOnRequestAndKeepsNothing(t *testing.T) {
 	}
 	if book := member.config.Book.Entries(); len(book) != 1 {
 		t.Errorf("the member has kept %v", book)
-	}
-}
-
-// Version 0.1.0 handles an announcement as this version does.
-func TestAnAnnouncementShowsWhetherAMemberReachesANewcomer(t *testing.T) {
-	member, gone := listen(t, nil), listen(t, nil)
-	newcomer := listen(t, func(c *Config) { c.ClusterID, c.DialTimeout = "", time.Second })
-	_ = gone.Close()
-	for _, address := range []string{newcomer.Addr(), gone.Addr(), newcomer.Addr()} {
-		w := &welcome{Cluster: member.config.ClusterID, Book: member.config.Book.Entries()}
-		err := newcomer.announceAndWait(t.Context(), member.Addr(), w, entryOf(newcomer, address))
-		if (err == nil) != (address == newcomer.Addr()) {
-			t.Errorf("%s, and the newcomer is at %s: %v", address, newcomer.Addr(), err)
-		}
 	}
 }
 

@@ -38,7 +38,7 @@ func TestAMemberIsGreetedOverALongLinkWithTheDefaults(t *testing.T) {
 func TestANewcomerWaitsForAMemberThatCatchesUpSlowly(t *testing.T) {
 	t.Parallel()
 	server := listen(t, func(c *Config) {
-		c.CheckJoin = func(string, uint64) (string, bool) { elapse(acceptTimeout * 5 / 4); return "", true }
+		c.Membership = checkingJoins{check: func(uint64) string { elapse(acceptTimeout * 5 / 4); return "" }}
 	})
 	token, err := clusterkey.ParseToken(keys().Invite(fakeID, time.Now().Add(time.Hour)))
 	if err != nil {

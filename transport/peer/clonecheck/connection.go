@@ -51,7 +51,7 @@ type message struct {
 	Age      time.Duration `json:"age,omitempty"`
 	Address  string        `json:"address,omitempty"`
 	Outdated bool          `json:"outdated,omitempty"`
-	Slow     bool          `json:"slow,omitempty"` // the sender waits for its disk; 0.1.0 ignores it
+	Slow     bool          `json:"slow,omitempty"` // the sender waits for its disk
 	Text     string        `json:"text,omitempty"`
 }
 

@@ -57,8 +57,7 @@
 // that stands still extends the bound by as long, for the meetings of its own node only.
 //
 // If two processes lose their connection and meet again, they do not wait for a slow disk
-// (resume.go). Each such meeting adds to the bound: a few round trips, and 3 s if it falls silent. A
-// member that runs 0.1.0 does wait, and ends a meeting if one step takes 10 s.
+// (resume.go). Each such meeting adds to the bound: a few round trips, and 3 s if it falls silent.
 //
 // # What the caller must do
 //

@@ -172,7 +172,8 @@ func (k *KeyFile) Path() string {
 func PeerConfig(c *config.Config, id string, keys func() *clusterkey.Keys, logger hclog.Logger) peer.Config {
 	p := peer.DefaultConfig()
 	p.Addr, p.ID, p.Keys = c.Peer.Listen, id, keys
-	p.Contacts, p.MaxLevel = c.Peer.Contacts, gate.MaxLevel
+	p.Contacts = c.Peer.Contacts
+	p.MinLevel, p.MaxLevel = gate.MinLevel, gate.MaxLevel
 	p.Logger = logger.Named("peer")
 	for _, d := range []*time.Duration{&p.PingEvery, &p.PingTimeout, &p.DialTimeout, &p.ConnectTimeout, &p.RPCTimeout} {
 		*d = time.Duration(float64(*d) * c.TimingMultiplier)

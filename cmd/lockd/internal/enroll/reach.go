@@ -208,6 +208,8 @@ func (r *reachCheck) checkWayBack(ctx context.Context, member addressbook.Entry,
 	switch err := r.port.AskToDial(ctx, address, r.self); {
 	case err == nil:
 		return nil
+	case errors.Is(err, peer.ErrOtherVersion):
+		return []string{err.Error() + "."}
 	case errors.Is(err, peer.ErrUnreachable) && errors.Is(err, peer.ErrStalled):
 		return stalled(member, r.self)
 	case errors.Is(err, peer.ErrUnreachable):
