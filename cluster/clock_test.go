@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"lockd/cluster/internal/env"
 	"lockd/gate"
 )
 
@@ -270,11 +271,11 @@ func TestAStepLongAfterTheStartShortensNothing(t *testing.T) {
 	})
 }
 
-// Below level 5 the dates stay wrong after a step.
+// A leader of 0.9.0 below level 5 steps the clock without a log entry, so the dates stay wrong.
 func TestTheLastLeadersRemainingTimeOverridesADate(t *testing.T) {
 	withWrongClocks(t, "level 4", 3, func(c clockCluster, wrong time.Duration) {
 		end := c.protect("a", protectionTime)
-		c.leader().replica.SetLevel(4) // until the next entry
+		c.leader().env.ClusterClock.Change(func(r *env.ClockReading) { r.Steady = r.Steady.Add(wrong) })
 		c.setClocks(wrong, c.members...)
 		time.Sleep(4 * time.Second)
 		c.handOver(n1, n2, n3)

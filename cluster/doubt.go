@@ -95,11 +95,11 @@ func (n *Node) reportedTrouble(leader raft.ServerID) trouble {
 	var report memberReport
 	_ = json.Unmarshal(text, &report) // a leader that is too busy for a report can be reached
 	n.env.ClusterClock.Follow(report.ClusterClock, asked)
-	switch own := report.trouble(); {
+	switch {
 	case err != nil:
 		return otherTrouble("this node cannot reach it: " + err.Error())
-	case own.fault != noFault && own.fault != faultNoLeader:
-		return own
+	case report.Fault != noFault && report.Fault != faultNoLeader:
+		return trouble{report.Fault, report.NotReady}
 	case report.Sync > n.env.Timing.Overdue()+3*n.replica.Disk().Sync:
 		return otherTrouble("its disk is far too slow")
 	}

@@ -76,13 +76,3 @@ func TestACampaignEndsSoonAfterALateRefusal(t *testing.T) {
 		time.Sleep(time.Minute)
 	})
 }
-
-func TestAReportOfAnOlderReleaseGetsItsCode(t *testing.T) {
-	for text, want := range map[string]fault{
-		"": noFault, "it has no leader": faultNoLeader, "it hangs: raft": faultHangs, "it lacks 3 log entries": faultOther,
-	} {
-		if got := (&memberReport{NotReady: text}).trouble(); got != (trouble{want, text}) {
-			t.Errorf("%q gives %+v", text, got)
-		}
-	}
-}

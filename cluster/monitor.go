@@ -68,13 +68,13 @@ func (n *Node) notReady() trouble {
 	case disk.IsStalled(overdue):
 		return otherTrouble(fmt.Sprintf("its disk has not finished a write for %v", disk.Waiting.Round(100*time.Millisecond)))
 	case n.failed.Load() >= unreadyAfterChecks:
-		return trouble{faultHangs, hangsPrefix + (*n.failure.Load()).Error()}
+		return trouble{faultHangs, "it hangs: " + (*n.failure.Load()).Error()}
 	case own != nil && !own.HasQuorum():
 		return otherTrouble("it is the leader, but too few voters accept its log")
 	case known.Self != nil:
 		return trouble{}
 	case !known.IsKnown():
-		return trouble{faultNoLeader, noLeaderText}
+		return trouble{faultNoLeader, "it has no leader"}
 	case last == nil || last.Term != known.Term ||
 		time.Since(last.At) > overdue+max(disk.Waiting, env.MostSyncs*disk.Sync):
 		return otherTrouble("it is not receiving the leader's log yet")

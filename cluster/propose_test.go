@@ -125,40 +125,6 @@ func TestCommandWithSeqIsResentUntilItsAnswerIsKnown(t *testing.T) {
 	})
 }
 
-func TestAtLevel1ACommandWithoutSeqIsNotResentOnceItsOutcomeIsUnknown(t *testing.T) {
-	inCluster(t, func(t *testing.T, c *testCluster) {
-		leader := c.leader()
-		follower := c.followers(leader)[0]
-		must(t, follower.CatchUp(t.Context()))
-		follower.replica.SetLevel(1)
-		c.network.loseAnswersFor(500 * time.Millisecond)
-		_, err := follower.Do(t.Context(), acquire("run-1", "k"))
-		wantError(t, err, ErrOutcomeUnknown)
-		if got := holder(t, leader, "k"); got != "run-1" {
-			t.Errorf("holder %q: the command did arrive", got)
-		}
-	})
-}
-
-func TestACommandAboveTheLevelNeedsAnUpgrade(t *testing.T) {
-	inCluster(t, func(t *testing.T, c *testCluster) {
-		follower := c.followers(c.leader())[0]
-		must(t, follower.CatchUp(t.Context()))
-		synctest.Wait()
-		follower.replica.SetLevel(2)
-		cmd := acquire("run-1", "k")
-		cmd.Op.(*gate.Acquire).KeepOnFailure = time.Hour
-		_, err := follower.Do(t.Context(), cmd)
-		wantError(t, err, ErrInvalid)
-		wantError(t, err, ErrNeedsUpgrade)
-		const released = "invalid command: keep_on_failure needs level 3, and the cluster is at level 2; " +
-			"upgrade all nodes, then run `lockctl upgrade finish`"
-		if fmt.Sprint(err) != released {
-			t.Errorf("%q, but released clients expect %q", err, released)
-		}
-	})
-}
-
 func TestCommandThatDidNotReachTheLeaderIsRepeated(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *testCluster) {
 		old := c.leader()

@@ -71,17 +71,3 @@ func TestACommandThatASnapshotMayContainHasAnUnknownOutcome(t *testing.T) {
 		}
 	})
 }
-
-// The follower has applied the entry that raises the level, and the leader not quite yet.
-func TestATagIsWrittenWhateverLevelTheLeaderHasApplied(t *testing.T) {
-	inCluster(t, func(t *testing.T, c *testCluster) {
-		leader := c.leader()
-		follower := c.followers(leader)[0]
-		must(t, follower.CatchUp(t.Context()))
-		leader.replica.SetLevel(1)
-		c.network.loseAnswersFor(time.Millisecond)
-		if do(t, follower, acquire("run-1", "k"), gate.Acquired).Result.Reentrant {
-			t.Error("the command was applied twice")
-		}
-	})
-}

@@ -22,9 +22,6 @@ type StepClock struct {
 
 func (*StepClock) isOp() {}
 
-// StepClockLevel is the level from which the log takes a StepClock.
-const StepClockLevel = 5
-
 // IsImpossibleAt reports whether w, the time of a past event, is so far after now that one of the two is wrong.
 func (w Wall) IsImpossibleAt(now Wall) bool { return w > now+clockSlack }
 

@@ -14,8 +14,9 @@ const quietAfter = 10
 
 // Pacer delays the messages to quiescent followers. It is safe for concurrent use.
 type Pacer struct {
+	interval time.Duration
+
 	mu        sync.Mutex
-	interval  time.Duration
 	followers map[raft.ServerID]*follower
 }
 
@@ -33,13 +34,6 @@ func New(interval time.Duration) *Pacer {
 	return &Pacer{interval: interval, followers: make(map[raft.ServerID]*follower)}
 }
 
-// SetInterval replaces the interval that New was given.
-func (p *Pacer) SetInterval(interval time.Duration) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.interval = interval
-}
-
 // isHeartbeat tells raft's heartbeats from the messages that refer to the log.
 func isHeartbeat(request *raft.AppendEntriesRequest) bool {
 	return request.PrevLogEntry == 0 && len(request.Entries) == 0
@@ -52,7 +46,6 @@ func (p *Pacer) Wait(to raft.ServerID, request *raft.AppendEntriesRequest) {
 	if f := p.followers[to]; f != nil {
 		woken = f.woken
 	}
-	interval := p.interval
 	p.mu.Unlock()
 	switch {
 	case woken == nil, len(request.Entries) > 0:
@@ -61,7 +54,7 @@ func (p *Pacer) Wait(to raft.ServerID, request *raft.AppendEntriesRequest) {
 	default:
 		select {
 		case <-woken:
-		case <-coalesce.Next(interval):
+		case <-coalesce.Next(p.interval):
 		}
 	}
 }

@@ -95,9 +95,6 @@ func (t *Tracker) Track(b *Batch, term uint64) {
 	t.open = append(t.open, b)
 }
 
-// IsTracked reports whether Track has given tags to commands of the batch.
-func (b *Batch) IsTracked() bool { return b.tracker != nil }
-
 // IsSettled reports whether the Tracker has finished those commands.
 func (b *Batch) IsSettled() bool { return b.settled.Load() }
 
@@ -118,7 +115,7 @@ func (b *Batch) isAllSeen() bool { return b.first+b.count == b.end() }
 
 // Forget stops the tracking, if there is any.
 func (b *Batch) Forget() {
-	if !b.IsTracked() {
+	if b.tracker == nil {
 		return
 	}
 	t := b.tracker

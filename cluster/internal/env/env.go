@@ -85,7 +85,3 @@ func (e *Env) Wait(ctx context.Context, calls *waitgroup.Group) error {
 // keepalives and for commands that do not let the lock table grow. So a client that floods the cluster
 // with acquires does not make others lose their locks, or keep them from releasing.
 func Unreserved(limit int) int { return limit - limit/4 }
-
-// TagsLevel is the level (rule 18) from which commands carry tags (batcher.Tracker), queries share a
-// message, followers take long messages, and an idle leader may send fewer.
-const TagsLevel = 2

@@ -19,7 +19,7 @@ import (
 type ClockReport struct {
 	// Time is the wall clock of the member's machine.
 	Time time.Time `json:"time,omitzero"`
-	// ClusterClock is absent up to 0.4.0.
+	// ClusterClock is what the member knows of the cluster's clock.
 	ClusterClock env.ClockReading `json:"cluster_clock,omitzero"`
 }
 
@@ -42,7 +42,7 @@ func (t *Term) surveyClocks() (clockSurvey, bool) {
 	age := t.env.Clock().Sub(s.asked)
 	var offsets []time.Duration
 	for _, id := range voters {
-		report := ClockReport{Time: own} // a release that reports no time does not contradict this node
+		report := ClockReport{Time: own}
 		if id != t.env.ID {
 			if err := json.Unmarshal(responses[id], &report); err != nil {
 				continue
@@ -119,9 +119,8 @@ func (t *Term) watchClocks() {
 	}
 }
 
-// stepClock sets the cluster's clock. Below gate.StepClockLevel the stored ends cannot move with it, and only the
-// timers stay right. A backward step moves no stored end either: if the step is the mistake, and all nodes restart
-// with the right time, such an end would be in the past.
+// stepClock sets the cluster's clock. A backward step moves no stored end: if the step is the mistake, and all nodes
+// restart with the right time, such an end would be in the past.
 func (t *Term) stepClock(by time.Duration) {
 	clock := t.env.ClusterClock
 	step := &gate.StepClock{By: gate.Wall(by.Milliseconds()), Inherited: clock.Read().Inherited}
@@ -130,9 +129,7 @@ func (t *Term) stepClock(by time.Duration) {
 		logged.Inherited = gate.MaxToken - 1
 	}
 	before, _ := t.replica.View()
-	if t.replica.Level() < gate.StepClockLevel {
-		clock.Change(func(r *env.ClockReading) { r.Steady = r.Steady.Add(by) })
-	} else if err := t.replica.CommitStep(&logged); err != nil {
+	if err := t.replica.CommitStep(&logged); err != nil {
 		t.env.Logger.Warn("the cluster's clock was not set", "term", t.number, "error", err)
 		return
 	}

@@ -12,6 +12,7 @@ import (
 	"lockd/cluster/internal/rpc"
 	"lockd/cluster/readindex"
 	"lockd/fsm"
+	"lockd/fsm/access"
 	"lockd/gate"
 	"lockd/internal/chans"
 
@@ -152,6 +153,10 @@ func (l *Leadership) prepare(t *Term) bool {
 		e.Logger.Warn("term not started: too few voters have reported their clocks", "term", t.number)
 		return false
 	}
+	if err := t.raiseLevel(gate.MinLevel); err != nil {
+		e.Logger.Warn("term not started: the level was not raised", "term", t.number, "error", err)
+		return false
+	}
 	t.timers.start()
 	if t.leading.Err() != nil {
 		return false
@@ -160,6 +165,17 @@ func (l *Leadership) prepare(t *Term) bool {
 	e.Logger.Info("ready to lead", "term", t.number)
 	r.AnnounceLeader()
 	return true
+}
+
+// raiseLevel commits a gate.RaiseLevel, unless the log has reached that level. The table must contain every entry
+// of earlier terms.
+func (t *Term) raiseLevel(level uint32) error {
+	if t.replica.Counters().Level() >= level {
+		return nil
+	}
+	raise := &gate.Command{Caller: gate.Caller{User: access.Root}, Op: &gate.RaiseLevel{Level: level}}
+	_, err := t.replica.CommitCommand(raise)
+	return err
 }
 
 // Applied must be called with each entry, in the order of the log.

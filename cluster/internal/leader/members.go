@@ -88,9 +88,8 @@ func (t *Term) recordFounders() error {
 			return err
 		}
 	}
-	if c := t.replica.Counters(); c.Level() < gate.MaxLevel && !c.IsFrozen() { // a restored cluster keeps its level
-		raise := &gate.Command{Caller: root, Op: &gate.RaiseLevel{Level: gate.MaxLevel}}
-		if _, err := t.replica.CommitCommand(raise); err != nil {
+	if !t.replica.Counters().IsFrozen() { // a restored cluster can still go back to the last release
+		if err := t.raiseLevel(gate.MaxLevel); err != nil {
 			return err
 		}
 	}

@@ -2,7 +2,6 @@ package leader
 
 import (
 	"context"
-	"errors"
 	"runtime"
 	"slices"
 	"sync"
@@ -132,11 +131,6 @@ func (t *Term) isFaster(ctx context.Context, id raft.ServerID, limit time.Durati
 		return false
 	}
 	_, err := probeDisk.Call(ctx, t.config.Peers, id, limit)
-	if errors.Is(err, rpc.ErrUnsupported) {
-		// A build of level 1 cannot tell. It exits if its disk hangs, so it is better than a disk that does.
-		_, stalled := t.replica.DiskTimes()
-		return stalled > 0
-	}
 	return err == nil
 }
 

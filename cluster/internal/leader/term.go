@@ -104,20 +104,14 @@ func (t *Term) Append(b *batcher.Batch) (_ Entry, appended bool) {
 		b.Release()
 		return Entry{}, false
 	}
-	if log.Level() >= env.TagsLevel {
-		t.config.Tracker.Track(b, t.number)
-	}
+	t.config.Tracker.Track(b, t.number)
 	batch := b.Proposals
-	entry := fsm.Batch{Time: t.env.ClusterClock.Wall(), Commands: make([][]byte, len(batch))}
+	entry := fsm.Batch{Time: t.env.ClusterClock.Wall(), Term: t.number, Commands: make([][]byte, len(batch))}
 	commands, size := make([]*gate.Command, len(batch)), 2*(binary.MaxVarintLen64+2)
-	// A follower may have applied the entry that raises the level a moment before this node.
-	isTagged := slices.ContainsFunc(batch, func(p *batcher.Proposal) bool { return p.Term != 0 })
 	for i, p := range batch {
 		entry.Commands[i], commands[i] = p.Encoded, p.Command
 		size += len(p.Encoded) + binary.MaxVarintLen32 + 1
-		if isTagged {
-			entry.Term, entry.Spans = t.number, batcher.AppendTag(entry.Spans, p.Tag)
-		}
+		entry.Spans = batcher.AppendTag(entry.Spans, p.Tag)
 	}
 	began := clock()
 	data := fsm.AppendBatch(make([]byte, 0, size+len(entry.Spans)*usualSpanBytes), &entry)
@@ -226,7 +220,7 @@ func (t *Term) ConfirmedUntil() time.Time { return t.readIndex.ConfirmedUntil() 
 // Fence refuses the commands of another node up to the tag last from now on, and records that in the log.
 func (t *Term) Fence(term uint64, last batcher.Tag) error {
 	r := t.replica
-	if term != t.number || r.Level() < env.TagsLevel {
+	if term != t.number {
 		return env.ErrNotApplied
 	}
 	r.LockLog()

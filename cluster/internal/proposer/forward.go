@@ -1,6 +1,7 @@
 package proposer
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 
 	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/env"
+	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/router"
 	"lockd/cluster/internal/rpc"
 	"lockd/internal/chans"
@@ -40,19 +42,13 @@ type forwardedBatch struct {
 
 // forward sends a batch to the leader. Its frames arrive on the link's goroutine.
 func (p *Proposer) forward(to router.Leader, b *batcher.Batch) {
-	if p.replica.Level() >= env.TagsLevel {
-		p.tracker.Track(b, to.Term)
-	}
+	p.tracker.Track(b, to.Term)
 	f := &forwardedBatch{owner: p, peer: to.Peer, term: to.Term, batch: b, waits: batcher.NewRegistry()}
 	size := 3 * binary.MaxVarintLen64
 	for _, proposal := range b.Proposals {
 		size += len(proposal.Encoded) + binary.MaxVarintLen32
 	}
-	kind, payload := rpc.KindPropose, make([]byte, 0, size)
-	if b.IsTracked() {
-		kind = rpc.KindProposeTagged
-		payload = router.AttemptCodec.Append(payload, router.Attempt{Term: to.Term, Tag: b.Proposals[0].Tag})
-	}
+	payload := router.AttemptCodec.Append(make([]byte, 0, size), router.Attempt{Term: to.Term, Tag: b.Proposals[0].Tag})
 	for _, proposal := range b.Proposals {
 		payload = rpc.AppendBytes(payload, proposal.Encoded)
 	}
@@ -60,7 +56,7 @@ func (p *Proposer) forward(to router.Leader, b *batcher.Batch) {
 		f.fail(fmt.Errorf("%w: no answer from %s", env.ErrOutcomeUnknown, f.peer))
 	})
 	p.forwarded.add(f)
-	cancel, err := p.link.Send(string(f.peer), kind, payload, f.receive)
+	cancel, err := p.link.Send(string(f.peer), rpc.KindProposeTagged, payload, f.receive)
 	if err != nil {
 		f.fail(fmt.Errorf("%w: %w", env.ErrNotApplied, err))
 		return
@@ -114,6 +110,9 @@ func (f *forwardedBatch) receiveFirst(d *rpc.Decoder) {
 		if errors.Is(a.Err, env.ErrOutcomeUnknown) {
 			unknown = append(unknown, p)
 			continue
+		}
+		if errors.Is(a.Err, env.ErrInvalid) { // a leader of 0.9.0 may serve below gate.MinLevel, and sends no reason
+			a.Err = cmp.Or(replica.CheckLevel(p.Command, f.owner.replica.Level()), a.Err)
 		}
 		if a.IsQueued() {
 			a.Waits = f.waits

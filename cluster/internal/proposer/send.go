@@ -63,7 +63,7 @@ func (p *Proposer) awaitEntry(entry leader.Entry, b *batcher.Batch) {
 // the outcome unknown, tracked commands wait for the log instead, unless they can simply be sent again.
 func (p *Proposer) failRest(b *batcher.Batch, rest []*batcher.Proposal, err error) {
 	var inDoubt []*batcher.Proposal
-	logTells := b.IsTracked() && errors.Is(err, env.ErrOutcomeUnknown)
+	logTells := errors.Is(err, env.ErrOutcomeUnknown)
 	for _, proposal := range rest {
 		if logTells && !proposal.Forwarded && !isIdempotent(proposal.Command) {
 			inDoubt = append(inDoubt, proposal)

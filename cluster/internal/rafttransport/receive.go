@@ -134,7 +134,7 @@ func (t *Transport) noteResponse(message, response any, seen uint64) {
 		t.seen.CompareAndSwap(seen, r.Term) // raft has ignored the later term, if there was one
 		if end := r.PrevLogEntry + uint64(len(r.Entries)); end > 0 {
 			lacks := r.LeaderCommitIndex - min(r.LeaderCommitIndex, end)
-			if most := t.mostEntries(); lacks <= most && uint64(len(r.Entries)) < most && bytesOf(r.Entries) < maxSentBytes {
+			if lacks <= maxSentEntries && len(r.Entries) < maxSentEntries && bytesOf(r.Entries) < maxSentBytes {
 				lacks = 0
 			}
 			now := Following{Term: r.Term, At: time.Now(), Written: time.Now(), End: end, Lacks: lacks}

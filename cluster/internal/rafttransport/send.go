@@ -105,7 +105,7 @@ func (t *Transport) fill(args *raft.AppendEntriesRequest) {
 		return
 	}
 	entries, size, last := args.Entries, bytesOf(args.Entries), t.raft.LastIndex()
-	for size < maxSentBytes && uint64(len(entries)) < t.mostEntries() && entries[len(entries)-1].Index < last {
+	for size < maxSentBytes && len(entries) < maxSentEntries && entries[len(entries)-1].Index < last {
 		next := new(raft.Log)
 		if t.config.Entries.GetLog(entries[len(entries)-1].Index+1, next) != nil {
 			break
@@ -122,14 +122,6 @@ func bytesOf(entries []*raft.Log) (size int) {
 		size += len(entry.Data)
 	}
 	return size
-}
-
-// mostEntries returns how many entries one message may have.
-func (t *Transport) mostEntries() uint64 {
-	if t.config.Level() < env.TagsLevel {
-		return MaxAppendEntries
-	}
-	return maxSentEntries
 }
 
 // awaitFollower returns when a follower that has failed answers a heartbeat. Raft doubles its pause

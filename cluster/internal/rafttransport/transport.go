@@ -37,8 +37,7 @@ type Config struct {
 	Pacer    *quiesce.Pacer
 	Detector *election.Detector
 	Disk     *env.DiskMonitor
-	// Level returns the level that the log has reached, and Applied the last entry in the table.
-	Level   func() uint32
+	// Applied returns the last entry in the table.
 	Applied func() uint64
 	// CheckEntry returns an error if this build could not apply an entry.
 	CheckEntry func(data []byte) error

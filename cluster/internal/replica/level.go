@@ -2,7 +2,6 @@ package replica
 
 import (
 	"fmt"
-	"time"
 
 	"lockd/cluster/internal/env"
 	"lockd/fsm"
@@ -16,12 +15,9 @@ const levelKey = "level"
 // Level returns the level that the log has reached, as far as this node has applied it (rule 18).
 func (r *Replica) Level() uint32 { return r.level.Load() }
 
-// SetLevel changes the level that this node acts on. It stores nothing.
-func (r *Replica) SetLevel(level uint32) { r.level.Store(level) }
-
 func (r *Replica) loadLevel() error {
 	level, _ := r.stores.Stable.GetUint64([]byte(levelKey)) // level 1 is not stored
-	r.SetLevel(max(1, uint32(level)))
+	r.level.Store(max(1, uint32(level)))
 	if err := fsm.CheckLevel(r.Level()); err != nil {
 		return fmt.Errorf("%w; install the version that the others run, and do not empty the data directory", err)
 	}
@@ -31,8 +27,7 @@ func (r *Replica) loadLevel() error {
 // noteLevel is called on the goroutine that applies the log.
 func (r *Replica) noteLevel(level uint32) {
 	if level > r.Level() {
-		r.SetLevel(level)
-		r.pacer.SetInterval(r.idleInterval())
+		r.level.Store(level)
 		// Reads and keepalives wait for this goroutine, so it must not wait for the disk. A failed write
 		// is fatal.
 		store := func() { _ = r.stores.Stable.SetUint64([]byte(levelKey), uint64(r.Level())) }
@@ -43,20 +38,20 @@ func (r *Replica) noteLevel(level uint32) {
 	}
 }
 
-// Validate returns an error that wraps ErrInvalid unless a command may go into the log.
+// Validate returns an error that wraps ErrInvalid unless a command may be sent to the leader. It allows
+// gate.MinLevel even if this node has not yet applied the entry that raises the log to it.
 func (r *Replica) Validate(cmd *gate.Command) error {
-	if level, feature := cmd.Needs(); level > r.Level() {
-		// Released clients match this text.
-		return fmt.Errorf("%w: %s needs level %d, and the cluster is at level %d; %w",
-			env.ErrInvalid, feature, level, r.Level(), env.ErrNeedsUpgrade)
+	if err := CheckLevel(cmd, max(r.Level(), gate.MinLevel)); err != nil {
+		return err
 	}
 	return cmd.Validate()
 }
 
-// idleInterval returns the time between two messages of an idle leader.
-func (r *Replica) idleInterval() time.Duration {
-	if r.Level() < env.TagsLevel {
-		return r.env.Timing.Lease / 10
+// CheckLevel returns an error that wraps ErrInvalid and ErrNeedsUpgrade if cmd needs more than level.
+func CheckLevel(cmd *gate.Command, level uint32) error {
+	if needed, feature := cmd.Needs(); needed > level {
+		return fmt.Errorf("%w: %s needs level %d, and the cluster is at level %d; %w",
+			env.ErrInvalid, feature, needed, level, env.ErrNeedsUpgrade)
 	}
-	return r.env.Timing.Lease / 5
+	return nil
 }

@@ -114,10 +114,10 @@ func (r *Replica) startRaft(failed <-chan error) (err error) {
 	if err != nil {
 		return fmt.Errorf("start raft: %w", err)
 	}
-	r.pacer = quiesce.New(r.idleInterval())
+	r.pacer = quiesce.New(r.env.Timing.Lease / 5)
 	r.transport = rafttransport.New(r.env, rafttransport.Config{
 		Network: r.config.Network, Log: r.log, Entries: cached, Votes: r.votes, Pacer: r.pacer,
-		Detector: r.detector, Disk: &r.disk, Level: r.Level, Applied: r.fsm.Applied, CheckSpace: r.checkSpace,
+		Detector: r.detector, Disk: &r.disk, Applied: r.fsm.Applied, CheckSpace: r.checkSpace,
 		Accepted: r.config.Accepted, Heard: r.freshness.heard, CheckEntry: r.fsm.Check,
 	})
 	r.raft, err = raft.NewRaft(r.raftConfig(), r.log.FSM(&lockTable{r.fsm, r}), r.votes.Log(r.pacer.Log(cached)),

@@ -47,7 +47,7 @@ func (r *Router) sendQueries(queries []Query) {
 	}
 	var responses []replica.ReadResponse
 	var err error
-	if len(queries) > 0 && r.replica.Level() >= env.TagsLevel {
+	if len(queries) > 0 {
 		requests := make([]replica.ReadRequest, len(queries))
 		for i := range queries {
 			requests[i] = queries[i].Request

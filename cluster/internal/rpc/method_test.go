@@ -50,8 +50,8 @@ func TestACallerLearnsWhetherItsRequestMayHaveBeenApplied(t *testing.T) {
 		"a full queue":          {double, loopback{}, env.ErrOverloaded, env.ErrOverloaded},
 		"a transfer that fails": {double, loopback{}, env.ErrTransferFailed, env.ErrTransferFailed},
 		"any other error":       {double, loopback{}, other, env.ErrOutcomeUnknown},
-		"a malformed request":   {empty, loopback{}, nil, ErrUnsupported},
-		"a later release":       {unknown, loopback{}, nil, ErrUnsupported},
+		"a malformed request":   {empty, loopback{}, nil, env.ErrOutcomeUnknown},
+		"a later release":       {unknown, loopback{}, nil, env.ErrOutcomeUnknown},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			e := env.New("n1", env.Timing{Answer: time.Second}, time.Now, hclog.NewNullLogger(), nil)

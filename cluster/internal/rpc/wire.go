@@ -11,7 +11,8 @@ import (
 // The kinds of requests between nodes, as on the wire.
 const (
 	// KindPropose carries commands. The first frame of the response contains the result of each,
-	// and a late frame follows for each request that was queued.
+	// and a late frame follows for each request that was queued. This build only receives it: a node of 0.9.0
+	// sends it until it has applied level 2.
 	KindPropose byte = 1
 	// KindRead carries a query.
 	KindRead byte = 2
@@ -55,12 +56,9 @@ const (
 	StatusInvalid byte = 5
 	// StatusDispute stands for ErrTablesDiffer. The names of the members follow.
 	StatusDispute byte = 6
-	// StatusExpiring stands for ErrExpiring. A node of level 1 takes it for StatusUnknown, and asks again.
+	// StatusExpiring stands for ErrExpiring.
 	StatusExpiring byte = 7
 )
-
-// ErrUnsupported is the ErrOutcomeUnknown of a request that the member does not know or cannot read.
-var ErrUnsupported = fmt.Errorf("%w", env.ErrOutcomeUnknown)
 
 // StatusOf returns the status that stands for the error.
 func StatusOf(err error) byte {
@@ -98,8 +96,6 @@ func ErrorOf(status byte) error {
 		return env.ErrExpiring
 	case StatusInvalid:
 		return fmt.Errorf("%w: refused by the leader; run the same release on all nodes", env.ErrInvalid)
-	case StatusFailed:
-		return ErrUnsupported
 	default:
 		return env.ErrOutcomeUnknown
 	}
