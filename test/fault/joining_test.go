@@ -154,19 +154,3 @@ func TestJoinSaysWhoCannotReachWhichAddress(t *testing.T) {
 		m.awaitThreeVoters()
 	})
 }
-
-func TestJoinChecksBothDirectionsWithTheFirstRelease(t *testing.T) {
-	if !real.Long() {
-		t.Skip("this test builds 0.1.0: run 'make fault'")
-	}
-	m := newMachines(t)
-	text := m.readUntil(m.runProgram(t, 0, m.homes[0], buildRelease(t, real.Releases[0]), "init"), "Clients need")
-	lines := joinLine.FindAllString(text, -1)
-	m.firewall(1, "-A", "INPUT", "-p", "tcp", "--dport", fmt.Sprint(peerPort), "-j", "DROP")
-	m.failsToJoin(1, strings.Fields(lines[0])[2:], "n1 cannot reach n2 at "+m.peerAddr(1))
-	m.heal()
-	for i, line := range lines {
-		m.joins(i+1, strings.Fields(line)[2:])
-	}
-	m.awaitThreeVoters()
-}

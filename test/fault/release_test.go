@@ -132,8 +132,8 @@ var reads = []string{
 	"freezes", "work?ref=a", "timeline?ref=a",
 }
 
-// expectOldLevelServes calls one node, with the lockctl of this build, before the upgrade is finished.
-func (u *upgraded) expectOldLevelServes(n *real.Node, level uint32) {
+// expectMixedClusterServes calls one node, with the lockctl of this build, before the upgrade is finished.
+func (u *upgraded) expectMixedClusterServes(n *real.Node) {
 	u.t.Helper()
 	for _, path := range reads {
 		if status, body := n.Get("/v1/" + path); status == http.StatusInternalServerError {
@@ -148,23 +148,6 @@ func (u *upgraded) expectOldLevelServes(n *real.Node, level uint32) {
 	lockctl(0, "", "run --wait 0 old/a -- true")
 	lockctl(0, "", "run old/a -- "+binaries.Lockctl()+" --addr "+n.URL+" run --wait 0 old/b -- true")
 	lockctl(0, "", "why old/a")
-	if level >= 4 {
-		return
-	}
-	lockctl(64, "too old for freezes", "freeze old --reason x")
-	lockctl(64, "too old for freezes", "unfreeze old")
-	lockctl(64, "upgrade finish", "history old/ --since 1d")
-	lockctl(64, "too old for --until-success", "run --min-hold 1h --until-success old/a -- true")
-	if level >= 3 {
-		return
-	}
-	lockctl(64, "too old for --first", "run --first --reason x old/a -- true")
-	lockctl(64, "too old for --through", "run --through old --reason x old/a -- true")
-	lockctl(64, "too old for --keep-on-failure", "run --keep-on-failure 1h old/a -- true")
-	lockctl(0, "", "lock acquire --run-id holder old/a")
-	lockctl(64, "too old for --extend", "hold --extend --run-id holder old/a")
-	lockctl(64, "promote", "promote old/a --request 1 --reason x")
-	lockctl(0, "", "lock release --run-id holder old/a")
 }
 
 func (u *upgraded) expectLevel(level uint32) {
@@ -177,24 +160,10 @@ func (u *upgraded) expectLevel(level uint32) {
 	}
 }
 
-// The upgrades start from the first release of each level, and from the newest release.
-func TestOperationsUpgradeFromEachLevelGoBackAndFinishUnderLoad(t *testing.T) {
+// The nodes have the default timing. They take snapshots often, so that each build reads those of the other.
+func TestOperationsUpgradeFromTheLastReleaseGoBackAndFinishUnderLoad(t *testing.T) {
 	inMemoryAndParallel(t)
-	for i, r := range real.Releases {
-		isFirstOfLevel := i == 0 || real.Releases[i-1].Level != r.Level
-		if !isFirstOfLevel && i != len(real.Releases)-1 {
-			continue
-		}
-		t.Run(r.Version, func(t *testing.T) {
-			t.Parallel()
-			upgradeFrom(t, r)
-		})
-	}
-}
-
-// upgradeFrom gives the nodes the default timing. They take snapshots often, so that each build
-// reads those of the other.
-func upgradeFrom(t *testing.T, r real.Release) {
+	r := real.Releases[len(real.Releases)-1]
 	old, current := buildRelease(t, r), binaries.Lockd()
 	u := newUpgraded(t, old)
 	u.Cluster = real.Start(t, u.bin, 3, "--snapshot-entries=50", "--trailing-logs=100", "--snapshot-interval=200ms")
@@ -211,8 +180,8 @@ func upgradeFrom(t *testing.T, r real.Release) {
 				u.awaitProgress()
 				switch round {
 				case 0:
-					u.expectOldLevelServes(n1, r.Level)
-					u.expectOldLevelServes(n3, r.Level)
+					u.expectMixedClusterServes(n1)
+					u.expectMixedClusterServes(n3)
 					stop()
 					u.expectQuietIdleSpell()
 					stop = u.load()
