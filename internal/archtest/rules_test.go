@@ -86,7 +86,7 @@ var layers = map[string]layer{
 	"cluster/internal/votestore": {inside: []string{"cluster/raftstore"}, outside: []string{raft},
 		never: []string{"net", "os", "log", "log/slog"}},
 
-	"cluster/parallelwrite": {outside: []string{raft}, never: []string{"net", "os", "log", "log/slog"}},
+	"cluster/internal/parallelwrite": {outside: []string{raft}, never: []string{"net", "os", "log", "log/slog"}},
 	"cluster/raftstore": {
 		inside:  []string{"cluster/datadir", atomicfile, setaside},
 		outside: []string{raft, "github.com/hashicorp/raft-boltdb/v2", "github.com/hashicorp/raft-wal", "go.etcd.io/bbolt", hclog, xsys},
@@ -94,9 +94,9 @@ var layers = map[string]layer{
 	},
 	"cluster/datadir": {inside: []string{atomicfile, setaside}, outside: []string{hclog, xsys},
 		never: []string{"net", "log", "log/slog"}},
-	"cluster/quiesce":    {inside: []string{coalesce}, outside: []string{raft}, never: []string{"net", "os", "log", "log/slog"}},
-	"cluster/readindex":  {outside: []string{raft}, never: []string{"net", "os", "log", "log/slog"}},
-	"cluster/timekeeper": {inside: []string{"gate"}, never: []string{"sync", "net", "os", "log", "log/slog"}},
+	"cluster/internal/quiesce":   {inside: []string{coalesce}, outside: []string{raft}, never: []string{"net", "os", "log", "log/slog"}},
+	"cluster/internal/readindex": {outside: []string{raft}, never: []string{"net", "os", "log", "log/slog"}},
+	"cluster/timekeeper":         {inside: []string{"gate"}, never: []string{"sync", "net", "os", "log", "log/slog"}},
 	"internal/othercluster": {
 		inside: []string{atomicfile, clusterid}, never: []string{"net", "log", "log/slog"},
 	},

@@ -8,9 +8,9 @@ import (
 
 	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/env"
+	"lockd/cluster/internal/readindex"
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/rpc"
-	"lockd/cluster/readindex"
 	"lockd/fsm"
 	"lockd/fsm/access"
 	"lockd/gate"

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"lockd/cluster/internal/env"
+	"lockd/cluster/internal/parallelwrite"
+	"lockd/cluster/internal/quiesce"
 	"lockd/cluster/internal/votestore"
-	"lockd/cluster/parallelwrite"
-	"lockd/cluster/quiesce"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"

@@ -9,9 +9,9 @@ import (
 
 	"lockd/cluster/internal/election"
 	"lockd/cluster/internal/env"
+	"lockd/cluster/internal/parallelwrite"
+	"lockd/cluster/internal/quiesce"
 	"lockd/cluster/internal/votestore"
-	"lockd/cluster/parallelwrite"
-	"lockd/cluster/quiesce"
 
 	"github.com/hashicorp/raft"
 )

@@ -8,10 +8,10 @@ import (
 
 	"lockd/cluster/internal/election"
 	"lockd/cluster/internal/env"
+	"lockd/cluster/internal/parallelwrite"
+	"lockd/cluster/internal/quiesce"
 	"lockd/cluster/internal/rafttransport"
 	"lockd/cluster/internal/votestore"
-	"lockd/cluster/parallelwrite"
-	"lockd/cluster/quiesce"
 	"lockd/cluster/raftstore"
 	"lockd/fsm"
 	"lockd/gate"

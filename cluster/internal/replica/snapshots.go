@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"lockd/cluster/internal/parallelwrite"
 	"lockd/cluster/internal/rafttransport"
-	"lockd/cluster/parallelwrite"
 	"lockd/fsm"
 	"lockd/internal/applyguard"
 	"lockd/internal/chans"
