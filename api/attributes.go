@@ -1,8 +1,7 @@
 package api
 
 // Attributes are fields of a LockAcquire that come back, as they were sent, in its waiting request, its
-// grants and its holds. Any and HoldFor need level 2, AlsoThrough, OuterRunID and UntilSuccess level 4,
-// BuildNumber level 5, and the others level 3.
+// grants and its holds.
 type Attributes struct {
 	// Any makes the references a pool. The run gets that many of them, and the answer says which.
 	Any uint32 `json:"any,omitzero"`
@@ -52,14 +51,14 @@ func (a *Attributes) SetThrough(refs []string) {
 	}
 }
 
-// Failed has the fields by which a release says that the work has failed. They need level 3.
+// Failed has the fields by which a release says that the work has failed.
 type Failed struct {
 	// Failure says why. The history and the next holder have it, as one line of at most MaxFailureBytes.
 	Failure string `json:"failure,omitzero"`
 	// NoKeep ends the holds in spite of their KeepOnFailure.
 	NoKeep bool `json:"no_keep,omitzero"`
 	// Unfinished says that the job was cancelled or never began, so that it counts neither as a success nor as a
-	// failure in a row (rule 29). A Failure beside it has all its other effects. It needs level 4.
+	// failure in a row (rule 29). A Failure beside it has all its other effects.
 	Unfinished bool `json:"unfinished,omitzero"`
 }
 

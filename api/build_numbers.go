@@ -4,7 +4,7 @@ package api
 const MaxBuildNumber = 1<<53 - 1
 
 // BuildNumberReset is the body of POST /v1/locks/reset-build-number, which makes a reference forget its build number.
-// It needs break permission and level 5.
+// It needs break permission.
 type BuildNumberReset struct {
 	Ref string `json:"ref"`
 }

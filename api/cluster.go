@@ -75,10 +75,8 @@ type Member struct {
 	// RoundTripMS is the round trip between the node asked and the member. It is absent for that node.
 	RoundTripMS float64 `json:"round_trip_ms,omitzero"`
 	// NotReady says why the member cannot acknowledge the next log entry. It is absent if the member
-	// can. Version 0.1.0 reports none of these four fields.
+	// can.
 	NotReady string `json:"not_ready,omitzero"`
-
-	// Version 0.1.0 reports none of the fields below either.
 
 	// TimingMultiplier is the member's --timing-multiplier.
 	TimingMultiplier float64 `json:"timing_multiplier,omitzero"`
@@ -171,7 +169,7 @@ type Status struct {
 	CatchingUp bool `json:"catching_up,omitzero"`
 	// BackupAt is the time of the last backup. It is absent if there was none.
 	BackupAt time.Time `json:"backup_at,omitzero"`
-	// Time is the clock of the node asked. Version 0.1.0 does not report it.
+	// Time is the clock of the node asked.
 	Time time.Time `json:"time,omitzero"`
 	// Obstacles is what the members found when they last tried new connections. A request for the status has them
 	// try again, and Trying says that one of them is not done.
@@ -182,6 +180,6 @@ type Status struct {
 // Thaw is the body of POST /v1/thaw. Now lets grants begin without a wait.
 type Thaw struct {
 	Now bool `json:"now,omitzero"`
-	// Force thaws even if members of another cluster have called. Nodes up to 0.4.0 do not know the field.
+	// Force thaws even if members of another cluster have called.
 	Force bool `json:"force,omitzero"`
 }

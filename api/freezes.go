@@ -16,7 +16,7 @@ type Freeze struct {
 	EndsAt   time.Time `json:"ends_at,omitzero"`
 }
 
-// FreezeSet is the body of POST /v1/freezes/set. It needs the rule break, and level 4.
+// FreezeSet is the body of POST /v1/freezes/set. It needs the rule break.
 type FreezeSet struct {
 	Ref string `json:"ref"`
 	// ID names the freeze. If the reference has one with this id, that gets the new reason and end. Without ID, the
@@ -35,7 +35,7 @@ type FreezeAnswer struct {
 	Replaced bool `json:"replaced"`
 }
 
-// FreezeRemove is the body of POST /v1/freezes/remove. It needs the rule break, and level 4. If several freezes
+// FreezeRemove is the body of POST /v1/freezes/remove. It needs the rule break. If several freezes
 // stand on the reference, send ID or All.
 type FreezeRemove struct {
 	Ref string `json:"ref"`

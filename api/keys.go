@@ -30,7 +30,7 @@ type KeyAcquire struct {
 	// First and KeepOnFailure are as in Attributes.
 	First         bool     `json:"first,omitzero"`
 	KeepOnFailure Duration `json:"keep_on_failure,omitzero"`
-	// Open opens Session first, if that is only reserved. It needs Seq and level 3.
+	// Open opens Session first, if that is only reserved. It needs Seq.
 	Open *SessionOpen `json:"open,omitzero"`
 	// OuterRunID and UntilSuccess are as in Attributes.
 	OuterRunID   string `json:"outer_run_id,omitzero"`
@@ -60,7 +60,7 @@ type KeyRelease struct {
 	Session string `json:"session,omitzero"`
 	Once
 	Failed
-	// Close also closes Session, unless that has other holds or requests. It needs level 3.
+	// Close also closes Session, unless that has other holds or requests.
 	Close bool `json:"close,omitzero"`
 }
 
@@ -84,10 +84,10 @@ type KeyBreak struct {
 	Client  *Client `json:"client,omitzero"`
 	Session string  `json:"session,omitzero"`
 	Once
-	// Request, in place of Token, is the number of a waiting request that is to leave the queue. It needs level 2.
+	// Request, in place of Token, is the number of a waiting request that is to leave the queue.
 	Request uint64 `json:"request,omitzero"`
 	// Lift ends a persistent hold as if its run had released it: that is no loss, and repairs a kept failure.
-	// It needs no Reason, and level 4.
+	// It needs no Reason.
 	Lift bool `json:"lift,omitzero"`
 }
 

@@ -35,19 +35,19 @@ type LockAcquire struct {
 	Poll   *Duration `json:"poll,omitzero"`
 	Reason string    `json:"reason,omitzero"`
 	Once
-	// Limit is the number of runs that may hold each reference while this one does. Above 1 it needs
-	// level 2, and the holds are shared, so leave Mode out.
+	// Limit is the number of runs that may hold each reference while this one does. Above 1
+	// the holds are shared, so leave Mode out.
 	Limit uint32 `json:"limit,omitzero"`
 	Attributes
 	// Extend gives the holds that the run has on the references the end that HoldFor asks for, counted from
 	// now, or without HoldFor none. They keep their tokens. A hold in a session stays there, and is kept
-	// with that end when it leaves the session. Extend needs level 3.
+	// with that end when it leaves the session.
 	Extend bool `json:"extend,omitzero"`
 	// Where, unless it is nil, asks for Any of the resources below Ref that meet all these conditions, such as
-	// "os=android" and "rack!=3". Any then defaults to 1. Where needs level 3.
-	// "ports~=usb" matches one of the words of a value, which spaces or commas separate, and needs level 4.
+	// "os=android" and "rack!=3". Any then defaults to 1.
+	// "ports~=usb" matches one of the words of a value, which spaces or commas separate.
 	Where []string `json:"where,omitzero"`
-	// Open opens Session first, if that is only reserved. It needs Seq and level 3.
+	// Open opens Session first, if that is only reserved. It needs Seq.
 	Open *SessionOpen `json:"open,omitzero"`
 }
 
@@ -93,7 +93,7 @@ type Conflict struct {
 	Holders []Hold `json:"holders"`
 	// Waiting is the number of requests that wait for the reference.
 	Waiting uint32 `json:"waiting"`
-	// Freezes are in its way, too. The first of Holders then stands for the first of them.
+	// Freezes are in its way, too. Holders may then be empty.
 	Freezes []Freeze `json:"freezes,omitzero"`
 }
 
@@ -111,11 +111,11 @@ type LockRelease struct {
 	Refs    []LockGive `json:"refs,omitzero"`
 	RunID   string     `json:"run_id"`
 	Session string     `json:"session,omitzero"`
-	// Withdraw only takes the run's waiting request out of the queue, and keeps its holds. It needs level 2.
+	// Withdraw only takes the run's waiting request out of the queue, and keeps its holds.
 	Withdraw bool `json:"withdraw,omitzero"`
 	Once
 	Failed
-	// Close also closes Session, unless that has other holds or requests. It needs level 3.
+	// Close also closes Session, unless that has other holds or requests.
 	Close bool `json:"close,omitzero"`
 }
 
@@ -149,10 +149,10 @@ type LockBreak struct {
 	Client  *Client `json:"client,omitzero"`
 	Session string  `json:"session,omitzero"`
 	Once
-	// Request, in place of Token, is the number of a waiting request that is to leave the queue. It needs level 2.
+	// Request, in place of Token, is the number of a waiting request that is to leave the queue.
 	Request uint64 `json:"request,omitzero"`
 	// Lift ends a persistent hold as if its run had released it: that is no loss, and repairs a kept failure.
-	// It needs no Reason, and level 4.
+	// It needs no Reason.
 	Lift bool `json:"lift,omitzero"`
 }
 
@@ -168,7 +168,7 @@ type LockState struct {
 	Limit uint32 `json:"limit,omitzero"`
 	// BuildNumber is the highest that was granted since the last reset.
 	BuildNumber uint64 `json:"build_number,omitzero"`
-	// Freezes are the first on the reference and above it. The last of CoveredBy then stands for the first of them.
+	// Freezes are the first on the reference and above it.
 	Freezes []Freeze `json:"freezes,omitzero"`
 }
 

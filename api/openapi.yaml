@@ -369,7 +369,7 @@ paths:
       tags: [locks]
       operationId: resetBuildNumber
       summary: Let a reference accept lower build numbers again
-      description: For a counter that has restarted. Requires break permission and level 5.
+      description: For a counter that has restarted. Requires break permission.
       requestBody:
         required: true
         content:
@@ -395,7 +395,7 @@ paths:
       tags: [locks]
       operationId: promoteRequest
       summary: Put a waiting request ahead of all ordinary ones
-      description: It stays behind earlier requests that went first, and does not affect any hold. Needs break permission for all its names, and level 3
+      description: It stays behind earlier requests that went first, and does not affect any hold. Needs break permission for all its names
       requestBody:
         required: true
         content:
@@ -424,7 +424,7 @@ paths:
       summary: Block new work on a reference and everything below it
       description: |
         The freeze takes effect at once, whatever is held or queued, even on a cluster that is restored and not yet thawed. Holders
-        stay, and GET /v1/work lists them. Send `id`, so that you can repeat the request. Needs break permission, and level 4.
+        stay, and GET /v1/work lists them. Send `id`, so that you can repeat the request. Needs break permission.
       requestBody:
         required: true
         content:
@@ -453,7 +453,7 @@ paths:
       summary: Remove a freeze of any user
       description: |
         Without `id` and `all`, it removes the only freeze on the reference, or is refused as `several_freezes`. Freezes above and
-        below the reference stay. Needs break permission, and level 4.
+        below the reference stay. Needs break permission.
       requestBody:
         required: true
         content:
@@ -496,7 +496,6 @@ paths:
         "400": {$ref: '#/components/responses/InvalidRequest'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
-        "404": {$ref: '#/components/responses/LeaderTooOld'}
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
@@ -519,7 +518,6 @@ paths:
         "400": {$ref: '#/components/responses/InvalidRequest'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
-        "404": {$ref: '#/components/responses/LeaderTooOld'}
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
@@ -528,7 +526,7 @@ paths:
       tags: [locks]
       operationId: setResource
       summary: Add a resource, or replace all its labels
-      description: A waiting request that matches gets it at once. Needs break permission, and level 3
+      description: A waiting request that matches gets it at once. Needs break permission
       requestBody:
         required: true
         content:
@@ -555,7 +553,7 @@ paths:
       tags: [locks]
       operationId: removeResource
       summary: Remove a resource
-      description: Its holds stay. Send no labels. Needs break permission, and level 3
+      description: Its holds stay. Send no labels. Needs break permission
       requestBody:
         required: true
         content:
@@ -679,7 +677,7 @@ paths:
       summary: Take a reboot slot, for Zincati and other FleetLock clients
       description: |
         The slot is a persistent hold on REF/`group`, and its run is `id`. The request never waits: without a free slot,
-        the response is 409. A machine that holds a slot gets 200 again, whatever the limit is now. A limit above 1 needs level 2.
+        the response is 409. A machine that holds a slot gets 200 again, whatever the limit is now.
       parameters:
         - $ref: '#/components/parameters/FleetLockBase'
         - $ref: '#/components/parameters/FleetLockProtocol'
@@ -739,7 +737,7 @@ paths:
       summary: Show how the last grants of a name ended
       description: |
         Send exactly one of `key` and `ref`. The response lists how the last eight grants ended, newest first. `GET /v1/timeline`
-        goes further back. Below level 4, the cluster remembers only 16 384 names whose last holder ended well, and as many others.
+        goes further back.
       parameters:
         - {name: key, in: query, description: The key, schema: {type: string, minLength: 1, maxLength: 512}}
         - {name: ref, in: query, description: The reference, schema: {type: string, minLength: 1}}
@@ -764,7 +762,7 @@ paths:
       summary: Show the long history of a name or a tree
       description: |
         The holds, waits and freezes of a key, a reference or a tree, with the freezes and tree locks above it (rule 30).
-        For a tree, it lists only the names that you may read. A page before the last may be short or empty. Needs level 4.
+        For a tree, it lists only the names that you may read. A page before the last may be short or empty.
       parameters:
         - {name: key, in: query, description: The key, schema: {type: string, minLength: 1, maxLength: 512}}
         - {name: ref, in: query, description: The reference, schema: {type: string, minLength: 1}}
@@ -784,7 +782,6 @@ paths:
         "400": {$ref: '#/components/responses/InvalidRequest'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
-        "404": {$ref: '#/components/responses/LeaderTooOld'}
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
@@ -817,7 +814,7 @@ paths:
       tags: [locks]
       operationId: listLosses
       summary: Show the holds that have expired or were broken
-      description: The cluster remembers the last 4096 of each. At level 1 it records only breaks
+      description: The cluster remembers the last 4096 of each
       parameters:
         - {name: search, in: query, description: 'A part of the name, run, user, program, host or a reason, in upper or lower case', schema: {type: string, maxLength: 512}}
         - $ref: '#/components/parameters/Prefix'
@@ -834,7 +831,6 @@ paths:
         "400": {$ref: '#/components/responses/InvalidRequest'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
-        "404": {$ref: '#/components/responses/LeaderTooOld'}
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
@@ -2058,16 +2054,6 @@ components:
       content:
         application/json:
           schema: {$ref: '#/components/schemas/FleetLockError'}
-    LeaderTooOld:
-      description: 'not_found: the leader runs a version that does not know this read'
-      headers: *headers
-      content:
-        application/problem+json:
-          schema:
-            x-go-type: Problem
-            allOf:
-              - {$ref: '#/components/schemas/Problem'}
-              - {properties: {code: {enum: [not_found]}}}
     UserNotFound:
       description: 'user_not_found: no user has this name'
       headers: *headers
@@ -2250,12 +2236,6 @@ components:
         name: {type: string, maxLength: 256}
         host: {type: string, maxLength: 256}
         pid: {type: integer, format: int64, minimum: 0, maximum: 4294967295}
-    # It must follow ClientInfo. NSwag names their one class after the first, and has a class Client of its own.
-    Client:
-      description: The former name of ClientInfo, for programs that refer to it
-      deprecated: true
-      x-go-name: FormerClient # oapi-codegen has a type Client of its own
-      allOf: [{$ref: '#/components/schemas/ClientInfo'}]
     Previous:
       type: object
       description: The last holder, if its session expired or its hold was broken
@@ -2266,7 +2246,7 @@ components:
         end: {type: string, enum: [expired, broken]}
     Attributes:
       type: object
-      description: Fields of an acquire of references that are returned in its request, grants and holds. any and hold_for need level 2, also_through, outer_run_id and until_success level 4, build_number level 5, the others level 3
+      description: Fields of an acquire of references that are returned in its request, grants and holds
       properties:
         any: {type: integer, minimum: 1, maximum: 64, description: 'Makes the references a pool, of which the run gets this many'}
         hold_for: {$ref: '#/components/schemas/Duration', description: 'From 1s to 8760h. A persistent hold expires this long after its grant. Cannot be combined with min_hold'}
@@ -2277,19 +2257,19 @@ components:
         outer_run_id: {$ref: '#/components/schemas/OuterRunId'}
         until_success: {$ref: '#/components/schemas/UntilSuccess'}
         build_number: {$ref: '#/components/schemas/BuildNumber', description: 'The request is refused as `superseded` if the reference was granted with a higher number. Only for one exclusive reference, in a session'}
-    OuterRunId: {type: string, maxLength: 128, description: 'Another of your runs, on whose behalf this one works (rule 28). The request passes the freezes that the outer run would pass, and goes ahead of the requests that wait for its holds. Needs level 4'}
-    UntilSuccess: {type: boolean, description: 'Only a success (rule 29) leaves the name blocked for the rest of min_hold. Needs min_hold, a hold in a session, and level 4'}
-    First: {type: boolean, description: 'The request goes ahead of all ordinary ones. Needs break permission, a reason and level 3'}
-    KeepOnFailure: {$ref: '#/components/schemas/Duration', description: 'From 1s to 8760h. If the hold is released with a failure or its session expires, the run keeps it for this long, with a new token. Needs level 3'}
+    OuterRunId: {type: string, maxLength: 128, description: 'Another of your runs, on whose behalf this one works (rule 28). The request passes the freezes that the outer run would pass, and goes ahead of the requests that wait for its holds'}
+    UntilSuccess: {type: boolean, description: 'Only a success (rule 29) leaves the name blocked for the rest of min_hold. Needs min_hold and a hold in a session'}
+    First: {type: boolean, description: 'The request goes ahead of all ordinary ones. Needs break permission and a reason'}
+    KeepOnFailure: {$ref: '#/components/schemas/Duration', description: 'From 1s to 8760h. If the hold is released with a failure or its session expires, the run keeps it for this long, with a new token'}
     Failure: {type: string, minLength: 1, maxLength: 256, description: Why the work under the hold has failed}
     Kept: {type: boolean, description: 'The hold has outlasted its job: a persistent one has taken its place'}
     FailedFields:
       type: object
-      description: A release can say that the work has failed. This needs level 3
+      description: A release can say that the work has failed
       properties:
         failure: {type: string, minLength: 1, description: Why the work has failed. The node makes one line of at most 256 bytes of it}
         no_keep: {type: boolean, description: Releases the hold despite its keep_on_failure}
-        unfinished: {type: boolean, description: 'The job was cancelled or never began, so it counts as neither a success nor a failure (rule 29). Needs level 4'}
+        unfinished: {type: boolean, description: 'The job was cancelled or never began, so it counts as neither a success nor a failure (rule 29)'}
     PreviousFailure:
       type: object
       description: The last holder, if its work has failed
@@ -2303,7 +2283,7 @@ components:
       description: 'A key begins with a letter, and has at most 63 of a-z, 0-9, `_`, `-` and `.`. A value has 1 to 256 bytes, and no control character'
       maxProperties: 16
       additionalProperties: {type: string, minLength: 1, maxLength: 256}
-    Where: {type: array, maxItems: 16, items: {type: string, pattern: '='}, description: 'Conditions LABEL=VALUE, LABEL!=VALUE and LABEL~=WORD, or none. They select among the resources below the reference. `~=` matches one of the words of a value, which spaces or commas separate, and needs level 4'}
+    Where: {type: array, maxItems: 16, items: {type: string, pattern: '='}, description: 'Conditions LABEL=VALUE, LABEL!=VALUE and LABEL~=WORD, or none. They select among the resources below the reference. `~=` matches one of the words of a value, which spaces or commas separate'}
     Use: {type: string, enum: [free, in_use, out_of_service]}
     UseCounts:
       type: object
@@ -2320,9 +2300,9 @@ components:
       properties:
         ref: {$ref: '#/components/schemas/Reference'}
         labels: {$ref: '#/components/schemas/Labels'}
-        merge: {type: boolean, description: Keeps the stored labels that are not in `labels`. Needs level 4}
+        merge: {type: boolean, description: Keeps the stored labels that are not in `labels`}
         unset: {type: array, maxItems: 16, items: {type: string, maxLength: 63}, description: The labels to remove. Needs merge}
-        expect: {$ref: '#/components/schemas/Duration', description: 'From 1s to 9600h. The resource is overdue after this long without a success. 0s removes the expectation. If absent, the stored value is kept. Needs level 4'}
+        expect: {$ref: '#/components/schemas/Duration', description: 'From 1s to 9600h. The resource is overdue after this long without a success. 0s removes the expectation. If absent, the stored value is kept'}
     ResourceChanged:
       type: object
       required: [changed]
@@ -2434,7 +2414,7 @@ components:
         persistent: {type: array, items: {$ref: '#/components/schemas/NamedHold'}, description: 'The first 20 other holds of runs, such as kept ones, bookings and tree locks'}
         persistent_count: {type: integer, minimum: 0}
         partial: {type: boolean, description: 'There are more than 30 000 holds, and only those were counted'}
-    Lift: {type: boolean, description: 'Releases a persistent hold on behalf of its run. That is not a loss, and a kept failure counts as repaired. reason may then be empty. Needs token, and level 4'}
+    Lift: {type: boolean, description: 'Releases a persistent hold on behalf of its run. That is not a loss, and a kept failure counts as repaired. reason may then be empty. Needs token'}
     Promote:
       type: object
       description: Send key or ref. It may be any name that the request is waiting for
@@ -2484,7 +2464,7 @@ components:
         kept: {$ref: '#/components/schemas/Kept'}
         failure: {$ref: '#/components/schemas/Failure'}
         to_be_kept: {type: boolean, description: The hold will be kept when it leaves its session}
-        freeze: {type: boolean, description: 'This is not a hold. It represents the first entry of the accompanying `freezes`, for clients that do not know that field'}
+        freeze: {type: boolean, description: 'Only nodes of 0.9.0 send it. Skip this entry, which is not a hold: the accompanying `freezes` describes the freeze'}
     Hold:
       allOf: [{$ref: '#/components/schemas/HoldFields'}]
       unevaluatedProperties: false
@@ -2537,7 +2517,7 @@ components:
       type: object
       description: |
         Send `session`, or `ttl` to open a session for this acquire alone, but not both. `wait` needs one of them. `poll` limits
-        how long the server holds back one response, 25s if absent. ttl is from 1s to 24h, wait at most 8784h (24h below level 5), poll at most 1h.
+        how long the server holds back one response, 25s if absent. ttl is from 1s to 24h, wait at most 8784h, poll at most 1h.
       required: [run_id]
       allOf: [{$ref: '#/components/schemas/OnceFields'}]
       not: {anyOf: [{required: [ttl, session]}, {required: [ttl, seq]}]}
@@ -2546,7 +2526,7 @@ components:
         ttl: {$ref: '#/components/schemas/Duration', description: 'The lock expires this long after its last keepalive. Send one every third of this time'}
         wait: {$ref: '#/components/schemas/Duration', description: 'How long the request may wait in the queue. Without it, a request for a taken lock is refused as `occupied`'}
         persistent: {type: boolean, description: 'The hold belongs to no session and stays until it is released or broken, or its hold_for expires. session or ttl is then for the waiting request alone.'}
-        open: {$ref: '#/components/schemas/SessionOpen', description: 'Opens the session first, if it is only reserved. Needs session, seq and level 3'}
+        open: {$ref: '#/components/schemas/SessionOpen', description: 'Opens the session first, if it is only reserved. Needs session and seq'}
         latest: {type: boolean, description: 'Once queued or granted, the request cancels your older waiting request with latest for the same names, which gets `superseded`. Needs wait, session and seq'}
         min_hold: {$ref: '#/components/schemas/Duration', description: 'At most 24h. If the hold ends within this time of its first grant, what it held exclusively, or its slot, stays blocked for every run for the remaining time'}
         poll: {$ref: '#/components/schemas/Duration', description: 'After this time the response is 202. Send the same body again, to any node, to keep your place. Stay below the timeouts of proxies'}
@@ -2585,7 +2565,7 @@ components:
       allOf: [{$ref: '#/components/schemas/OnceFields'}, {$ref: '#/components/schemas/FailedFields'}]
       unevaluatedProperties: false
       properties:
-        close: {type: boolean, description: 'Also closes the session, unless it has other holds or requests. Needs level 3'}
+        close: {type: boolean, description: 'Also closes the session, unless it has other holds or requests'}
         key: {$ref: '#/components/schemas/KeyName'}
         run_id: {$ref: '#/components/schemas/RunId'}
         token: {$ref: '#/components/schemas/Token'}
@@ -2673,13 +2653,13 @@ components:
       allOf: [{$ref: '#/components/schemas/AcquireFields'}, {$ref: '#/components/schemas/Attributes'}, {oneOf: [{required: [ref]}, {required: [refs]}]}]
       unevaluatedProperties: false
       properties:
-        limit: {type: integer, minimum: 1, maximum: 10000, description: 'How many runs may hold each reference while this one does. Above 1 it needs level 2, and the holds are shared, so leave mode out'}
+        limit: {type: integer, minimum: 1, maximum: 10000, description: 'How many runs may hold each reference while this one does. Above 1 the holds are shared, so leave mode out'}
         ref: {$ref: '#/components/schemas/Reference'}
         mode: {$ref: '#/components/schemas/Mode'}
         scope: {$ref: '#/components/schemas/Scope'}
         refs: {type: array, minItems: 1, maxItems: 64, items: {$ref: '#/components/schemas/LockWant'}}
-        where: {$ref: '#/components/schemas/Where', description: 'Asks for `any` of the resources below ref that match, or for one without `any`. Needs a rule for everything below ref, and level 3'}
-        extend: {type: boolean, description: 'Makes the holds of the run on these references expire after hold_for, counted from now. Without hold_for, it removes their expiry. They keep their tokens. A hold in a session is kept with that expiry when it leaves the session. Refused as `not_held` if the run lacks one of the holds. Needs level 3'}
+        where: {$ref: '#/components/schemas/Where', description: 'Asks for `any` of the resources below ref that match, or for one without `any`. Needs a rule for everything below ref'}
+        extend: {type: boolean, description: 'Makes the holds of the run on these references expire after hold_for, counted from now. Without hold_for, it removes their expiry. They keep their tokens. A hold in a session is kept with that expiry when it leaves the session. Refused as `not_held` if the run lacks one of the holds'}
     LockGrant:
       type: object
       required: [ref, mode, scope, token]
@@ -2748,12 +2728,12 @@ components:
       allOf: [{$ref: '#/components/schemas/OnceFields'}, {$ref: '#/components/schemas/FailedFields'}, {oneOf: [{required: [ref]}, {required: [refs]}]}]
       unevaluatedProperties: false
       properties:
-        close: {type: boolean, description: 'Also closes the session, unless it has other holds or requests. Needs level 3'}
+        close: {type: boolean, description: 'Also closes the session, unless it has other holds or requests'}
         ref: {$ref: '#/components/schemas/Reference'}
         token: {$ref: '#/components/schemas/Token'}
         refs: {type: array, minItems: 1, maxItems: 64, items: {$ref: '#/components/schemas/LockGive'}}
         run_id: {$ref: '#/components/schemas/RunId'}
-        withdraw: {type: boolean, description: 'Only take the waiting request of the run out of the queue, and keep its holds. Needs level 2'}
+        withdraw: {type: boolean, description: 'Only take the waiting request of the run out of the queue, and keep its holds'}
     LockReleased:
       type: object
       required: [result, refs]
@@ -2777,7 +2757,7 @@ components:
       type: object
       description: |
         A page of the holders and of the waiting requests. Send `next` as `after` to get the next page. covered_by lists the
-        first ten tree holds on references above this one. If a freeze covers the reference, its last entry represents that freeze.
+        first ten tree holds on references above this one.
       required: [ref, holders, waiters, holder_count, waiter_count, covered_by]
       additionalProperties: false
       properties:
@@ -2810,7 +2790,7 @@ components:
         ref: {$ref: '#/components/schemas/Reference'}
         holders: {type: array, description: The first holds in the way, items: {$ref: '#/components/schemas/Hold'}}
         waiting: {type: integer, minimum: 0}
-        freezes: {type: array, items: {$ref: '#/components/schemas/Freeze'}, description: The first freezes in the way. The first entry of `holders` then represents the first freeze}
+        freezes: {type: array, items: {$ref: '#/components/schemas/Freeze'}, description: The first freezes in the way. `holders` may then be empty}
     Queued:
       type: object
       required: [result, position, waiting, wait_left_ms, session]
@@ -3186,7 +3166,7 @@ components:
         mode: {$ref: '#/components/schemas/Mode'}
         scope: {$ref: '#/components/schemas/Scope'}
         reason: {type: string, description: 'Its first 128 bytes'}
-        client: {$ref: '#/components/schemas/Client'}
+        client: {$ref: '#/components/schemas/ClientInfo'}
         parked: {type: boolean, description: 'Too few names of its pool are in service, so no other request waits behind it'}
     Activity:
       type: object
@@ -3333,12 +3313,11 @@ components:
           minimum: 0
         not_ready:
           description: >-
-            Why the member cannot acknowledge the next log entry. Absent if it can. Version 0.1.0 reports
-            none of these four fields
+            Why the member cannot acknowledge the next log entry. Absent if it can.
           type: string
           minLength: 1
         timing_multiplier:
-          description: The member's --timing-multiplier. Version 0.1.0 reports none of the fields from here on
+          description: The member's --timing-multiplier
           type: number
           format: double
           exclusiveMinimum: 0

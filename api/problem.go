@@ -228,7 +228,7 @@ type Problem struct {
 	// for all labels if none has those.
 	Values map[string][]string `json:"values,omitzero"`
 	// Level is the level that an invalid request needs, if the cluster has not reached it (rule 18). Field is
-	// the field that needs it, unless the whole operation does. Nodes up to version 0.3.0 send neither.
+	// the field that needs it, unless the whole operation does.
 	Level uint32 `json:"level,omitzero"`
 	Field string `json:"field,omitzero"`
 	// Freezes are those of several_freezes.

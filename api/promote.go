@@ -1,7 +1,7 @@
 package api
 
 // Promote is the body of POST /v1/promote, which puts a waiting request ahead of all ordinary ones. Send
-// either Key or Ref: any name for which the request waits. It needs level 3.
+// either Key or Ref: any name for which the request waits.
 type Promote struct {
 	Name
 	// Request is the number of the request.

@@ -6,12 +6,11 @@ import "time"
 type Labels map[string]string
 
 // ResourceSet is the body of POST /v1/resources/set, which adds a resource or replaces all its labels, and
-// without Labels that of POST /v1/resources/remove. Both need the rule break, and level 3.
+// without Labels that of POST /v1/resources/remove. Both need the rule break.
 type ResourceSet struct {
 	Ref    string `json:"ref"`
 	Labels Labels `json:"labels,omitzero"`
-	// Merge keeps the stored labels that Labels does not name, except those in Unset. These two and Expect need
-	// level 4.
+	// Merge keeps the stored labels that Labels does not name, except those in Unset.
 	Merge bool     `json:"merge,omitzero"`
 	Unset []string `json:"unset,omitzero"`
 	// Expect makes the resource overdue after that long without a success. Zero removes that, and nil leaves it.
@@ -47,7 +46,7 @@ type Resource struct {
 	TrackRecord
 }
 
-// TrackRecord says how the jobs on a resource have ended (rule 29). It is zero below level 4.
+// TrackRecord says how the jobs on a resource have ended (rule 29).
 type TrackRecord struct {
 	// SucceededAt is the end of the last success, if there was one.
 	SucceededAt time.Time `json:"succeeded_at,omitzero"`

@@ -3,7 +3,7 @@ package api
 import "time"
 
 // Timeline is a page of GET /v1/timeline: the long history of a name or a tree. It also contains the freezes and
-// tree locks above it. It needs level 4.
+// tree locks above it.
 type Timeline struct {
 	// Spans have ended, the last to end first.
 	Spans []Span `json:"spans"`

@@ -71,7 +71,7 @@ type Once struct {
 // Hold is one run's hold on one name.
 type Hold struct {
 	// Ref is set in a Conflict. It is the reference of the hold, which may be above or below the one that was
-	// requested. Nodes before version 0.6.0 leave it out.
+	// requested.
 	Ref string `json:"ref,omitzero"`
 	// User owns the run. It is absent without a token.
 	User string `json:"user,omitzero"`
@@ -106,8 +106,8 @@ type Hold struct {
 	Kept     bool   `json:"kept,omitzero"`
 	Failure  string `json:"failure,omitzero"`
 	ToBeKept bool   `json:"to_be_kept,omitzero"`
-	// Freeze says that this is no hold. It stands for a freeze in a Conflict or in LockState.CoveredBy, for clients
-	// that do not know the field Freezes beside it.
+	// Freeze says that this is no hold. Only nodes of 0.9.0 send such an entry, in a Conflict or in
+	// LockState.CoveredBy. Skip it: the field Freezes beside it describes the freeze.
 	Freeze bool `json:"freeze,omitzero"`
 }
 

@@ -55,8 +55,8 @@ type Config struct {
 	// Transport carries raft's own messages. It must support pre-vote. The node does
 	// not close it.
 	Transport raft.Transport
-	// Link carries requests between nodes. It may be nil in a cluster of one. The node
-	// is the LinkHandler for the other ends. A Link may also be a StopReporter.
+	// Link carries requests between nodes. It may be nil in a cluster of one. The other
+	// ends call Node.Serve. A Link may also be a StopReporter.
 	Link Link
 	// Stores replaces the files in DataDir, for tests.
 	Stores *raftstore.Stores
@@ -96,7 +96,7 @@ type Config struct {
 }
 
 // A Reader answers a query from one version of the table. lease returns how much of a
-// session's TTL is left; it is nil for Node.ReadStale. Reader must be safe for concurrent
+// session's TTL is left; it is nil for Node.QueryStale. Reader must be safe for concurrent
 // use and must not keep query. The query of Node.CatchUp is empty.
 type Reader func(view *gate.View, index uint64, lease func(gate.SessionID) (time.Duration, bool), query []byte) []byte
 
@@ -201,8 +201,8 @@ func (c *Config) validateVoters() error {
 	}
 	for i, id := range append([]string{c.ID}, c.Voters...) {
 		switch {
-		case id == "" || len(id) > MaxMemberIDBytes:
-			return fmt.Errorf("%w: member id %q must have 1 to %d bytes", ErrConfig, id, MaxMemberIDBytes)
+		case id == "" || len(id) > env.MaxIDBytes:
+			return fmt.Errorf("%w: member id %q must have 1 to %d bytes", ErrConfig, id, env.MaxIDBytes)
 		case i > 0 && slices.Contains(c.Voters[i:], id):
 			return fmt.Errorf("%w: member %s is listed twice", ErrConfig, id)
 		}

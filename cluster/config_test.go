@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"errors"
+	"lockd/cluster/internal/env"
 	"strings"
 	"testing"
 
@@ -19,7 +20,7 @@ func TestBadConfigurationsAreRefused(t *testing.T) {
 		"no id":            func(c *Config) { c.ID, c.Voters = "", nil },
 		"not a voter":      func(c *Config) { c.ID = n3 },
 		"an id twice":      func(c *Config) { c.Voters = []string{n1, n2, n2} },
-		"a long id":        func(c *Config) { c.Voters = append(c.Voters, strings.Repeat("x", MaxMemberIDBytes+1)) },
+		"a long id":        func(c *Config) { c.Voters = append(c.Voters, strings.Repeat("x", env.MaxIDBytes+1)) },
 		"many voters":      func(c *Config) { c.Voters = strings.Split("n1 n2 n3 n4 n5 n6 n7 n8 n9 n10", " ") },
 		"no directory":     func(c *Config) { c.DataDir = "" },
 		"no transport":     func(c *Config) { c.Transport = nil },

@@ -5,6 +5,13 @@ import (
 	"lockd/gate"
 )
 
+// EventsKept is the number of events that a node keeps. MaxEventsRead bounds those that one Subscription.Next
+// returns.
+const (
+	EventsKept    = events.Kept
+	MaxEventsRead = events.MaxRead
+)
+
 // EventID places an event in the order of all changes of the cluster: the log Index of its entry, and its
 // Position among the entry's events, from 1. It is the same on every node.
 type EventID = events.EventID
@@ -15,8 +22,8 @@ type Event = events.Event
 // Subscription is a reader's position in an EventLog. It belongs to one goroutine and needs no Close.
 type Subscription = events.Subscription
 
-// EventLog contains the last changes that this node has applied: at most EventsKept, with at most
-// EventBytesKept of text. A subscriber that is too slow gets ErrTooOld; it never delays the node.
+// EventLog contains the last changes that this node has applied: at most EventsKept, and fewer if their
+// texts are long. A subscriber that is too slow gets ErrTooOld; it never delays the node.
 type EventLog struct{ log events.Log }
 
 // Subscribe returns a reader of the events after the given one, limited to the given kinds if there are

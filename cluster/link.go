@@ -1,7 +1,5 @@
 package cluster
 
-import "context"
-
 // A Link carries requests between nodes. Implementations: transport/peer
 // (TCP/TLS), and an in-memory one in tests.
 type Link interface {
@@ -25,15 +23,4 @@ type StopReporter interface {
 	// Stopped delivers the id of a member whose port refuses connections. A wrong report costs
 	// nothing while a majority hears that member.
 	Stopped() <-chan string
-}
-
-// A LinkHandler serves the requests that other nodes send over their Link.
-// It is handed to the link when the link is made to serve.
-type LinkHandler interface {
-	// Serve handles one request. reply may be called any number of times, from
-	// any goroutine, until it was called with last true; it does not block and
-	// takes ownership of its payload. ctx ends when the connection does, or
-	// when the caller cancelled. Serve owns payload. Serve must not block the
-	// connection: long work starts its own goroutine or registers a callback.
-	Serve(ctx context.Context, kind byte, payload []byte, reply func(payload []byte, last bool))
 }

@@ -27,7 +27,7 @@ var errCut = errors.New("network: cut")
 type network struct {
 	mu       sync.Mutex
 	cuts     map[[2]string]bool
-	handlers map[string]LinkHandler
+	handlers map[string]handler
 	inmem    map[string]*raft.InmemTransport
 	calls    map[*memCall]bool
 	// stopped has the channel of each node's StopReporter.
@@ -47,7 +47,7 @@ type network struct {
 func newNetwork() *network {
 	return &network{
 		cuts:     make(map[[2]string]bool),
-		handlers: make(map[string]LinkHandler),
+		handlers: make(map[string]handler),
 		inmem:    make(map[string]*raft.InmemTransport),
 		calls:    make(map[*memCall]bool),
 		stopped:  make(map[string]chan string),
@@ -72,10 +72,10 @@ func (w *network) join(name string) (raft.Transport, Link) {
 		stopped: w.stopped[name]}
 }
 
-func (w *network) serve(name string, handler LinkHandler) {
+func (w *network) serve(name string, h handler) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.handlers[name] = handler
+	w.handlers[name] = h
 }
 
 func (w *network) latency() time.Duration { return latency + time.Duration(w.extra.Load()) }
@@ -220,6 +220,11 @@ func (t *memTransport) TimeoutNow(id raft.ServerID, to raft.ServerAddress, args 
 		return errCut
 	}
 	return t.carry(to, func() error { return t.InmemTransport.TimeoutNow(id, to, args, resp) })
+}
+
+// A handler is a Node, or a wrapper that changes its responses.
+type handler interface {
+	Serve(ctx context.Context, kind byte, payload []byte, reply func(payload []byte, last bool))
 }
 
 // memLink is one node's link over the network.

@@ -117,7 +117,9 @@ func newNode(config Config) *Node {
 	return n
 }
 
-// Serve implements LinkHandler: it responds to the requests of other nodes.
+// Serve responds to a request that another node has sent over its Link. It owns payload, and does not block.
+// reply may be called from any goroutine until it was called with last set; it must not block, and owns its
+// payload. ctx is cancelled when the connection closes or the caller cancels.
 func (n *Node) Serve(ctx context.Context, kind byte, payload []byte, reply func(payload []byte, last bool)) {
 	if kind == rpc.KindPropose || kind == rpc.KindProposeTagged {
 		n.proposer.Serve(ctx, kind, payload, reply)

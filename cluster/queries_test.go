@@ -152,7 +152,7 @@ func TestAQuerySeesAllThatWasAnsweredBeforeIt(t *testing.T) {
 		for i := range 20 {
 			run := fmt.Sprint("run-", i)
 			do(t, leader, acquire(run, "k"), gate.Acquired)
-			if answer, _, err := follower.Query(ctx, keyQuery("k")); err != nil || string(answer) != run {
+			if answer, _, err := query(ctx, follower, keyQuery("k")); err != nil || string(answer) != run {
 				t.Fatalf("held by %q, want %s: %v", answer, run, err)
 			}
 			do(t, leader, release(run, "k"), gate.Released)
@@ -188,4 +188,15 @@ func TestQueriesAreAnsweredWhenTheNodeStops(t *testing.T) {
 			wantError(t, err, ErrShuttingDown)
 		}
 	})
+}
+
+// query submits one query and waits for its answer.
+func query(ctx context.Context, n *Node, q Query) (answer []byte, index uint64, err error) {
+	done := make(chan struct{})
+	n.SubmitQueries(ctx, []Query{q}, func(_ int, a []byte, i uint64, e error) {
+		answer, index, err = a, i, e
+		close(done)
+	})
+	<-done
+	return answer, index, err
 }

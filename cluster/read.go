@@ -36,29 +36,11 @@ func (n *Node) Read(ctx context.Context, query []byte) (answer []byte, index uin
 	return response.Answer, response.Index, err
 }
 
-// Query is Read for a query that is encoded only if another node leads. Queries that are made at the same
-// time go to the leader together. The query must not change afterwards, even if ctx is done.
-func (n *Node) Query(ctx context.Context, query Query) (answer []byte, index uint64, err error) {
-	type result struct {
-		answer []byte
-		index  uint64
-		err    error
-	}
-	results := make(chan result, 1)
-	n.SubmitQueries(ctx, []Query{query}, func(_ int, answer []byte, index uint64, err error) {
-		results <- result{answer, index, err}
-	})
-	select {
-	case r := <-results:
-		return r.answer, r.index, r.err
-	case <-ctx.Done():
-		return nil, 0, fmt.Errorf("%w: %w", ErrNoLeader, ctx.Err())
-	}
-}
-
-// SubmitQueries is Query for many queries at once. It does not wait: it calls done once for each, with its
-// place in queries, in any order, and possibly before it returns. done must not block, and may be called
-// from several goroutines at a time.
+// SubmitQueries is Read for queries that are encoded only if another node leads. Queries that are made at the same
+// time go to the leader together. They must not change afterwards, even if ctx is done.
+//
+// It does not wait: it calls done once for each, with its place in queries, in any order, and possibly before it
+// returns. done must not block, and may be called from several goroutines at a time.
 func (n *Node) SubmitQueries(ctx context.Context, queries []Query,
 	done func(nth int, answer []byte, index uint64, err error),
 ) {
@@ -77,25 +59,14 @@ func (n *Node) SubmitQueries(ctx context.Context, queries []Query,
 	n.router.Submit(all...)
 }
 
-// ReadStale is Read without asking the leader: it answers from this node's own version of
-// the table. age bounds how long ago that version was the cluster's latest. The call returns
-// ErrNoLeader if the version may be arbitrarily old.
-func (n *Node) ReadStale(ctx context.Context, query []byte,
-) (answer []byte, index uint64, age time.Duration, err error) {
-	return n.readStale(ctx, replica.ReadRequest{Encoded: query})
-}
-
-// QueryStale is ReadStale for a Query.
+// QueryStale answers from this node's own version of the table, without asking the leader. age bounds how long
+// ago that version was the cluster's latest. The call returns ErrNoLeader if the version may be arbitrarily old.
 func (n *Node) QueryStale(ctx context.Context, q Query) (answer []byte, index uint64, age time.Duration, err error) {
-	return n.readStale(ctx, replica.ReadRequest{Query: q})
-}
-
-func (n *Node) readStale(ctx context.Context, request replica.ReadRequest) ([]byte, uint64, time.Duration, error) {
 	at := n.router.CurrentAt()
 	if at.IsZero() {
 		return nil, 0, 0, ErrNoLeader
 	}
-	response, err := n.replica.Read(ctx, request, nil)
+	response, err := n.replica.Read(ctx, replica.ReadRequest{Query: q}, nil)
 	if err != nil {
 		return nil, 0, 0, err
 	}

@@ -102,7 +102,7 @@ func TestAQueryIsEncodedOnlyForAnotherNode(t *testing.T) {
 		time.Sleep(time.Second)
 		for n, want := range map[*Node]int{leader: 0, c.followers(leader)[0]: 1} {
 			var q holderQuery
-			current, _, err := n.Query(t.Context(), &q)
+			current, _, err := query(t.Context(), n, &q)
 			must(t, err)
 			stale, _, _, err := n.QueryStale(t.Context(), &q)
 			must(t, err)
@@ -128,7 +128,7 @@ func TestReadsBeyondTheLimitAreOverloaded(t *testing.T) {
 			_, _, err := n.Read(within(t, 30*time.Second), []byte("k"))
 			wantError(t, err, ErrOverloaded)
 		}
-		_, _, _, err := leader.ReadStale(within(t, 30*time.Second), []byte("k"))
+		_, _, _, err := leader.QueryStale(within(t, 30*time.Second), keyQuery("k"))
 		wantError(t, err, ErrOverloaded)
 		blocked <- struct{}{}
 		for _, n := range append(c.followers(leader), leader) {

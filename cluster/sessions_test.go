@@ -6,9 +6,12 @@ import (
 	"testing"
 	"time"
 
+	"lockd/cluster/internal/leader"
 	"lockd/cluster/internal/router"
 	"lockd/gate"
 )
+
+const maxExpired = leader.MaxExpired
 
 // lives reports whether the session is in the leader's table.
 func lives(n *Node, id gate.SessionID) bool {
@@ -97,7 +100,7 @@ func TestAFullMessageOfKeepalivesDoesNotWait(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *testCluster) {
 		follower := c.followers(c.leader())[0]
 		time.Sleep(time.Second)
-		many := make([]gate.SessionID, MaxKeepaliveIDs)
+		many := make([]gate.SessionID, router.MaxKeepaliveIDs)
 		for i := range many {
 			many[i] = gate.SessionID{Number: uint64(i) + 1, Nonce: 1}
 		}
@@ -267,7 +270,7 @@ func TestManySessionsExpireInBatches(t *testing.T) {
 		if left := view.Size().Sessions; left != 0 {
 			t.Errorf("%d sessions are left", left)
 		}
-		if entries := leader.parts().Raft.AppliedIndex() - before; entries > many/MaxExpired+5 {
+		if entries := leader.parts().Raft.AppliedIndex() - before; entries > many/maxExpired+5 {
 			t.Errorf("%d entries for %d expiries", entries, many)
 		}
 	})

@@ -40,7 +40,7 @@ func TestAChangeOfUsersCountsAtOnceOnEveryNode(t *testing.T) {
 func TestANodeThatStartsWithoutAQuorumKnowsTheUsers(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *testCluster) {
 		changeUsers(t, c.leader(), &access.AddUser{Name: "monitor", Token: access.Hash{1}})
-		time.Sleep(3 * DefaultTiming().SnapshotCheck)
+		time.Sleep(time.Second)
 		nodes := append(c.followers(c.leader()), c.leader())
 		for _, n := range nodes {
 			c.stop(n.config.ID)

@@ -23,15 +23,10 @@ func (s *snapshot) export() State { return State{View: s.view, Index: s.index, W
 // State returns the current version in constant time.
 func (f *FSM) State() State { return f.state().export() }
 
-// SuccessorState is SuccessorStateAbove without a floor.
-func (f *FSM) SuccessorState(jump uint64, now gate.Wall) (State, error) {
-	return f.SuccessorStateAbove(0, jump, now)
-}
-
-// SuccessorStateAbove returns the first state of a cluster that takes the place of this one (rule 17). It
+// SuccessorState returns the first state of a cluster that takes the place of this one (rule 17). It
 // has no members, and its table is restored and not yet thawed. All counters and the index are raised to
 // floor, and then by jump. The FSM must not belong to a node, and is of no use afterwards.
-func (f *FSM) SuccessorStateAbove(floor, jump uint64, now gate.Wall) (State, error) {
+func (f *FSM) SuccessorState(floor, jump uint64, now gate.Wall) (State, error) {
 	raised := func(counter uint64) uint64 { return max(counter, floor) + jump }
 	header := f.Users().Header()
 	header.LastNumber = raised(header.LastNumber)

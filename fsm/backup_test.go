@@ -16,7 +16,7 @@ func begunAnew(t *testing.T) (*testLog, gate.Counters) {
 	old := busyLog(t)
 	old.do(&gate.Acquire{Run: "private", Wants: []gate.Want{{Name: key("nightly")}}, TTL: time.Minute, Wait: time.Minute, Nonce: 5})
 	before := old.fsm.Counters()
-	first, err := old.fsm.SuccessorState(gate.Jump, 1)
+	first, err := old.fsm.SuccessorState(0, gate.Jump, 1)
 	var file bytes.Buffer
 	l := newLog(Config{})
 	if err = cmp.Or(err, first.Write(&file), l.fsm.Restore(io.NopCloser(&file))); err != nil {
@@ -70,7 +70,7 @@ func TestARestoredTableGrantsNothingUntilItsLongestTTLAfterTheThaw(t *testing.T)
 
 func TestEveryCounterBeginsAtTheFloor(t *testing.T) {
 	const floor = 1 << 50
-	first, err := busyLog(t).fsm.SuccessorStateAbove(floor, 0, 1)
+	first, err := busyLog(t).fsm.SuccessorState(floor, 0, 1)
 	var file bytes.Buffer
 	f := New(Config{})
 	if err = cmp.Or(err, first.Write(&file), f.Restore(io.NopCloser(&file))); err != nil {
@@ -86,7 +86,7 @@ func TestEveryCounterBeginsAtTheFloor(t *testing.T) {
 }
 
 func TestTokensCannotJumpPastTheirLimit(t *testing.T) {
-	if _, err := busyLog(t).fsm.SuccessorState(gate.MaxToken-gate.Jump, 1); err == nil {
+	if _, err := busyLog(t).fsm.SuccessorState(0, gate.MaxToken-gate.Jump, 1); err == nil {
 		t.Error("they did")
 	}
 }
@@ -100,7 +100,7 @@ func TestBuildNumbersOutlastARestore(t *testing.T) {
 	old, l := newLog(Config{}), newLog(Config{})
 	old.do(&gate.RaiseLevel{Level: 5})
 	deploy(old, 42)
-	first, err := old.fsm.SuccessorState(gate.Jump, 1)
+	first, err := old.fsm.SuccessorState(0, gate.Jump, 1)
 	var file bytes.Buffer
 	if err = cmp.Or(err, first.Write(&file), l.fsm.Restore(io.NopCloser(&file))); err != nil {
 		t.Fatal(err)
@@ -115,7 +115,7 @@ func TestFreezesOutlastARestoreAndCanBeSetBeforeTheThaw(t *testing.T) {
 	old, l := newLog(Config{}), newLog(Config{})
 	old.do(&gate.RaiseLevel{Level: 4})
 	saved := old.do(&gate.SetFreeze{Name: ref("lab"), ID: "f", Reason: "move", For: time.Hour}).Freezes[0]
-	first, err := old.fsm.SuccessorState(gate.Jump, 1)
+	first, err := old.fsm.SuccessorState(0, gate.Jump, 1)
 	var file bytes.Buffer
 	if err = cmp.Or(err, first.Write(&file), l.fsm.Restore(io.NopCloser(&file))); err != nil {
 		t.Fatal(err)

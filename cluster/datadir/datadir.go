@@ -38,13 +38,8 @@ var (
 	ErrInUse = errors.New("data directory is in use")
 )
 
-// What an operator has to do; docs/TROUBLESHOOTING.md says more.
-const (
-	OpenRemedy = "check the disk (space, health, mount, permissions), then start the node again"
-	// ReplaceRemedy is for programs that embed a node. lockd's own messages name `lockd set-aside`.
-	ReplaceRemedy = "this node must not go on with it: move the whole directory away, run `lockctl member replace NAME` on another " +
-		"member, and here the command that it prints, or only start the node again if it has --initial-cluster (docs/OPERATIONS.md)"
-)
+// OpenRemedy says what an operator has to do; docs/TROUBLESHOOTING.md says more.
+const OpenRemedy = "check the disk (space, health, mount, permissions), then start the node again"
 
 // Create creates a data directory that only this user can read, if there is none.
 func Create(dir string) error {

@@ -177,7 +177,7 @@ func (h *adminHandler) transferLeadership(x *exchange, r *request) *api.Problem 
 	}
 }
 
-// noteTransfer has the audit logs say who asked for a transfer. Below level 2 only this node's log does.
+// noteTransfer has the audit logs say who asked for a transfer.
 func (h *adminHandler) noteTransfer(x *exchange, to string) {
 	h.config.Logger.Info("leadership transferred on request", "to", memberid.Display(to),
 		"by", problem.UserName(x.who.User), "address", x.who.Address)

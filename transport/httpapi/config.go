@@ -23,10 +23,10 @@ type Node interface {
 	Do(ctx context.Context, cmd *gate.Command) (*cluster.Reply, error)
 	// Submit is Do for many commands. It calls done with the result of each.
 	Submit(ctx context.Context, cmds []*gate.Command, done func(nth int, reply *cluster.Reply, err error))
-	// Read has the leader answer a query with its Reader, linearizably.
-	Read(ctx context.Context, query []byte) (answer []byte, index uint64, err error)
-	// ReadStale answers from the node's own version of the table, which has that age.
-	ReadStale(ctx context.Context, query []byte) (answer []byte, index uint64, age time.Duration, err error)
+	// SubmitQueries has the leader answer queries, linearizably. It calls done with the answer to each.
+	SubmitQueries(ctx context.Context, queries []cluster.Query, done func(nth int, answer []byte, index uint64, err error))
+	// QueryStale answers from the node's own version of the table, which has that age.
+	QueryStale(ctx context.Context, q cluster.Query) (answer []byte, index uint64, age time.Duration, err error)
 	// Keepalive renews sessions and returns one lease for each id, in order.
 	Keepalive(ctx context.Context, caller gate.Caller, ids []gate.SessionID) ([]cluster.Lease, error)
 	// Stale returns the node's own version of the table and its age. If the node

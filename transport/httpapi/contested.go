@@ -52,7 +52,7 @@ func (h *adminHandler) checkThaw(ctx context.Context) *api.Problem {
 	for _, o := range status.Obstacles {
 		if o.Kind == api.ObstacleOtherCluster {
 			return api.NewProblem(api.CodeThawRefused, fmt.Sprintf(`not thawed. %s reports: %s; %s. `+
-				`Forcing requires lockctl 0.5.0 or later, or "force": true in the request`, o.Member, o.Text, o.Remedy))
+				`Over HTTP, send "force": true`, o.Member, o.Text, o.Remedy))
 		}
 	}
 	return nil

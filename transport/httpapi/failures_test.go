@@ -34,11 +34,21 @@ func (n *failingNode) Do(ctx context.Context, cmd *gate.Command) (*cluster.Reply
 	return n.Node.Do(ctx, cmd)
 }
 
-func (n *failingNode) Read(ctx context.Context, query []byte) ([]byte, uint64, error) {
-	if n.err != nil {
-		return nil, 0, n.err
+// answerFunc is the last parameter of SubmitQueries.
+type answerFunc = func(nth int, answer []byte, index uint64, err error)
+
+func failAll(queries []cluster.Query, done answerFunc, err error) {
+	for nth := range queries {
+		done(nth, nil, 0, err)
 	}
-	return n.Node.Read(ctx, query)
+}
+
+func (n *failingNode) SubmitQueries(ctx context.Context, queries []cluster.Query, done answerFunc) {
+	if n.err != nil {
+		failAll(queries, done, n.err)
+		return
+	}
+	n.Node.SubmitQueries(ctx, queries, done)
 }
 
 func (n *failingNode) Keepalive(ctx context.Context, caller gate.Caller, ids []gate.SessionID) ([]cluster.Lease, error) {
@@ -48,11 +58,11 @@ func (n *failingNode) Keepalive(ctx context.Context, caller gate.Caller, ids []g
 	return n.Node.Keepalive(ctx, caller, ids)
 }
 
-func (n *failingNode) ReadStale(ctx context.Context, query []byte) ([]byte, uint64, time.Duration, error) {
+func (n *failingNode) QueryStale(ctx context.Context, query cluster.Query) ([]byte, uint64, time.Duration, error) {
 	if n.ageless {
 		return nil, 0, 0, cluster.ErrNoLeader
 	}
-	return n.Node.ReadStale(ctx, query)
+	return n.Node.QueryStale(ctx, query)
 }
 
 func (n *failingNode) Leader() (string, string, uint64, bool) {

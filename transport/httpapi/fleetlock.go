@@ -95,7 +95,7 @@ func (h *adapter) preReboot(x *exchange, r *request) *api.Problem {
 		Run: slot.machine, Wants: []gate.Want{{Name: slot.name}}, Reason: "reboot",
 		Client: gate.Client{Name: fleetLockClient, Host: r.who.Address, Address: r.share()},
 	}
-	if slot.limit > 1 { // a plain exclusive lock needs no level
+	if slot.limit > 1 {
 		acquire.Limit, acquire.Wants[0].Mode = slot.limit, gate.Shared
 	}
 	op := r.command(gate.Reference, acquire, "", new(api.Once))
@@ -121,7 +121,7 @@ func (h *adapter) preReboot(x *exchange, r *request) *api.Problem {
 }
 
 // unlessHeld returns refusal unless the machine holds a slot already. If the limit in its URL has changed
-// since the grant, the repeat can be refused as an upgrade, as a lower limit, or for the cluster's level.
+// since the grant, the repeat can be refused as an upgrade or as a lower limit.
 func (h *adapter) unlessHeld(
 	ctx context.Context, r *request, slot rebootSlot, refusal operation.Response,
 ) operation.Response {

@@ -1,14 +1,9 @@
 package httpapi_test
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"testing"
-
-	"lockd/cluster"
-	"lockd/gate"
-	"lockd/transport/httpapi"
 )
 
 // fleetLock sends what Zincati sends: it declares no Content-Type.
@@ -75,26 +70,6 @@ func TestEachGroupHasItsOwnSlotsAndATreeLockStopsAll(t *testing.T) {
 		(<-freeze).is(200)
 		h.preReboot(1, "a").is(409).shows(`freeze\" holds prod;`)
 		h.preReboot(2, "a").is(409)
-		h.steadyState("a").is(200)
-	})
-}
-
-// levelOneNode refuses what a cluster refuses before its upgrade is finished.
-type levelOneNode struct{ *cluster.Node }
-
-func (n levelOneNode) Do(ctx context.Context, cmd *gate.Command) (*cluster.Reply, error) {
-	if cmd.Level() > 1 {
-		return nil, fmt.Errorf("%w: the command needs level 2", cluster.ErrInvalid)
-	}
-	return n.Node.Do(ctx, cmd)
-}
-
-func TestFleetLockNeedsNoLevelForOneSlot(t *testing.T) {
-	withWrappedNode(t, func(n *cluster.Node) httpapi.Node { return levelOneNode{n} }, func(_ *testing.T, h *harness) {
-		h.preReboot(2, "a").is(400).shows("level 2")
-		h.preReboot(1, "a").is(200)
-		h.preReboot(2, "a").is(200)
-		h.preReboot(1, "b").is(409)
 		h.steadyState("a").is(200)
 	})
 }

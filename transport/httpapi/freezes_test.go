@@ -79,8 +79,8 @@ func TestAFreezeEndsAtTheTimeThatWasSetLast(t *testing.T) {
 	})
 }
 
-// The checker of the harness applies the released bounds of run_id, covered_by and Terraform's ID.
-func TestReleasedClientsSeeAFreezeAsATreeLock(t *testing.T) {
+// The checker of the harness applies the bounds of covered_by and of Terraform's ID.
+func TestAFreezeIsNotListedAsAHold(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
 		top := strings.Repeat("p", 200)
 		for i := range gate.MaxBlockers {
@@ -90,16 +90,14 @@ func TestReleasedClientsSeeAFreezeAsATreeLock(t *testing.T) {
 		var state api.LockState
 		h.get("/v1/locks/" + top + "/db").is(200).read(&state)
 		p := h.acquire(`"ref":"` + top + `/db","run_id":"r"`).problem(api.CodeOccupied)
-		for _, hold := range []api.Hold{p.Conflicts[0].Holders[0], state.CoveredBy[len(state.CoveredBy)-1].Hold} {
-			if !hold.Freeze || hold.Reason != "disks" || hold.Scope != api.Tree {
-				t.Errorf("the freeze is shown as %+v", hold)
-			}
+		if len(state.CoveredBy) != gate.MaxBlockers || len(state.Freezes) != 1 || len(p.Conflicts[0].Freezes) != 1 {
+			t.Errorf("a hold or the freeze is missing from %+v or %+v", state, p)
 		}
 		h.post("/v1/terraform/lock?ref="+top, `{"ID":"a"}`).is(423)
-		h.get("/v1/locks/" + top).is(200).read(&state)
-		if own := state.CoveredBy[len(state.CoveredBy)-1]; !own.Freeze || own.Mode != api.Shared {
-			t.Errorf("an observer would take the freeze for a leader: %+v", own)
-		}
+
+		h.freeze("idle", "f")
+		h.get("/v1/locks/idle/db").is(200).shows(`"holders":[]`, `"covered_by":[]`, `"reason":"disks"`)
+		h.acquire(`"ref":"idle/db","run_id":"r"`).is(409).shows(`"holders":[]`, "idle is frozen: disks")
 	})
 }
 

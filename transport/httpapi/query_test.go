@@ -21,8 +21,15 @@ import (
 	"lockd/transport/httpapi/internal/readmodel"
 )
 
-// wrappedNode is no *cluster.Node, so the API encodes its queries as it does for another node.
+// wrappedNode encodes its queries, as a follower does.
 type wrappedNode struct{ *cluster.Node }
+
+func (n wrappedNode) SubmitQueries(ctx context.Context, queries []cluster.Query, done answerFunc) {
+	for nth, q := range queries {
+		answer, index, err := n.Read(ctx, q.Encode())
+		done(nth, answer, index, err)
+	}
+}
 
 func TestTheLeaderAnswersItsOwnQueriesWithoutEncodingThemAndAlike(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
@@ -39,7 +46,7 @@ func TestTheLeaderAnswersItsOwnQueriesWithoutEncodingThemAndAlike(t *testing.T) 
 		h.post("/v1/keys/acquire", `{"key":"\ud83d\ude00","run_id":"r","session":"`+session+`"}`).is(200)
 		h.post("/v1/locks/acquire", `{"ref":"a/b","run_id":"r"}`).is(200)
 		for _, path := range []string{
-			"/v1/keys", "/v1/keys?consistency=stale", "/v1/locks/a/b", "/v1/locks/a/b?after=9-0-0",
+			"/v1/keys", "/v1/locks/a/b", "/v1/locks/a/b?after=9-0-0",
 			"/v1/history?key=k", "/v1/breaks", "/v1/runs/r", "/v1/runs/r?after=key:%ff", "/v1/sessions",
 			"/v1/sessions/" + session, "/v1/access", "/v1/can?verb=lock&key=k", "/v1/users", "/v1/users/%ff%fe",
 		} {

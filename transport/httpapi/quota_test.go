@@ -130,13 +130,15 @@ type slowReadNode struct {
 	reads, keepalives *atomic.Int32
 }
 
-func (n slowReadNode) Read(ctx context.Context, query []byte) ([]byte, uint64, error) {
-	if !strings.Contains(string(query), "check") {
-		return n.Node.Read(ctx, query)
+func (n slowReadNode) SubmitQueries(ctx context.Context, queries []cluster.Query, done answerFunc) {
+	for nth, q := range queries {
+		if !strings.Contains(string(q.Encode()), "check") {
+			n.Node.SubmitQueries(ctx, []cluster.Query{q}, func(_ int, a []byte, i uint64, err error) { done(nth, a, i, err) })
+			continue
+		}
+		n.reads.Add(1)
+		context.AfterFunc(ctx, func() { done(nth, nil, 0, ctx.Err()) })
 	}
-	n.reads.Add(1)
-	<-ctx.Done()
-	return nil, 0, ctx.Err()
 }
 
 func (n slowReadNode) Keepalive(ctx context.Context, _ gate.Caller, _ []gate.SessionID) ([]cluster.Lease, error) {

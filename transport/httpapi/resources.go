@@ -82,9 +82,6 @@ func listResources(r *request) operation.Operation {
 		Op: readmodel.OpResources, Where: r.selector(r.params["where"]), State: api.Use(r.params.Get("state")),
 		Search: r.nameParam("search"), After: r.nameParam("after"), Limit: r.pageSize(),
 	}
-	if q.Where.AsksForWords() {
-		q.Op = readmodel.OpResourcesByWord
-	}
 	checkWord(r, "state", q.State, api.Free, api.InUse, api.OutOfService)
 	if r.params.Has("ref") {
 		q.Text = r.ref("ref", r.params.Get("ref")).Text

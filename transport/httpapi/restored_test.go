@@ -2,7 +2,6 @@ package httpapi_test
 
 import (
 	"errors"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -20,7 +19,7 @@ func withRestored(t *testing.T, level uint32, test func(t *testing.T, h *harness
 	former := fsm.New(fsm.Config{})
 	raise := fsm.AppendCommand(nil, &gate.Command{Op: &gate.RaiseLevel{Level: level}})
 	former.Apply(&raft.Log{Index: 1, Term: 1, Data: fsm.AppendBatch(nil, &fsm.Batch{Commands: [][]byte{raise}})})
-	state, err := former.SuccessorState(100, 1)
+	state, err := former.SuccessorState(0, 100, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -75,30 +74,11 @@ func TestAContestedNodeSendsClientsAwayEvenOnOpenStreams(t *testing.T) {
 	})
 }
 
-func TestLevel3RefusesWhatIsNewUntilTheUpgradeIsFinished(t *testing.T) {
-	withRestored(t, 3, func(t *testing.T, h *harness) {
-		const hotfix = `"ref":"a/b","run_id":"r","reason":"why"`
-		h.post("/v1/thaw", `{"now":true}`).is(200)
-		h.until("grant", func() bool { return h.acquire(hotfix+`,"through":"a"`).status == 200 })
-		for _, c := range []struct{ path, fields, field string }{
-			{"freezes/set", `"ref":"a","reason":"why"`, ""},
-			{"freezes/remove", `"ref":"a"`, ""},
-			{"locks/break", `"ref":"a","token":1,"reason":"","lift":true`, "lift"},
-			{"keys/break", `"key":"a","token":1,"reason":"","lift":true`, "lift"},
-			{"keys/acquire", `"key":"a","run_id":"r","outer_run_id":"o"`, "outer_run_id"},
-			{"locks/acquire", hotfix + `,"outer_run_id":"o"`, "outer_run_id"},
-			{"locks/acquire", hotfix + `,"through":"a","also_through":["a/b"]`, "also_through"},
-			{"locks/acquire", hotfix + `,"through":"a/b","limit":2`, "through"},
-		} {
-			p := h.post("/v1/"+c.path, "{"+c.fields+"}").problem(api.CodeInvalidRequest)
-			if p.Level != 4 || p.Field != c.field || !strings.Contains(p.Detail, "upgrade finish") {
-				t.Errorf("%s %s: %+v", c.path, c.fields, p)
-			}
-		}
-		h.get("/v1/freezes").is(200).shows(`"freezes":[]`)
-		h.get("/v1/work?ref=a").is(200).shows(`"persistent_count":1`)
-		h.post("/v1/upgrade/finish", "").is(200)
+func TestARestoredClusterIsRaisedToTheLowestLevelBeforeItsThaw(t *testing.T) {
+	withRestored(t, 3, func(_ *testing.T, h *harness) {
+		h.get("/v1/status").is(200).shows(`"level":5`, `"frozen":true`)
 		h.freeze("a", "a")
+		h.get("/v1/timeline?ref=a").is(200).shows(`"kind":"freeze"`)
 	})
 }
 

@@ -157,7 +157,7 @@ func isUnlocked(info *lockInfo, state *api.LockState, endings []api.Ending) bool
 		wasTakenAway := endings[i].End == api.WasBroken || endings[i].By != nil
 		return !wasTakenAway || info.isForced()
 	}
-	isFree := state.HolderCount == 0 && len(state.CoveredBy) == 0
+	isFree := state.HolderCount == 0 && len(state.CoveredBy) == 0 && len(state.Freezes) == 0
 	mayBeForgotten := len(endings) == gate.MaxHistory && !info.isForced()
 	return isFree || mayBeForgotten
 }

@@ -101,6 +101,10 @@ func TestAnUnlockWithAWrongIDFailsWhileTheStateIsLocked(t *testing.T) {
 		h.acquire(`"ref":"infra","scope":"tree","run_id":"freeze"`).is(200)
 		h.forceUnlock("freeze").problem(api.CodeNotHeld)
 		h.lockState("b").is(423).shows("freeze")
+
+		h.post("/v1/locks/release", `{"ref":"infra","run_id":"freeze"}`).is(200)
+		h.freeze("infra", "f")
+		h.forceUnlock("(infra is frozen)").problem(api.CodeNotHeld)
 	})
 }
 
@@ -124,11 +128,12 @@ func TestForceUnlockOfAnotherUsersLockIsABreak(t *testing.T) {
 // unreadableNode applies commands and then loses its leader.
 type unreadableNode struct{ *cluster.Node }
 
-func (n unreadableNode) Read(ctx context.Context, query []byte) ([]byte, uint64, error) {
+func (n unreadableNode) SubmitQueries(ctx context.Context, queries []cluster.Query, done answerFunc) {
 	if view, _, _, _ := n.Stale(); len(view.History(gate.Name{Kind: gate.Reference, Text: "infra/net"})) > 0 {
-		return nil, 0, cluster.ErrNoLeader
+		failAll(queries, done, cluster.ErrNoLeader)
+		return
 	}
-	return n.Node.Read(ctx, query)
+	n.Node.SubmitQueries(ctx, queries, done)
 }
 
 func TestARepeatedUnlockThatCannotBeCheckedIsToBeRetried(t *testing.T) {

@@ -29,7 +29,7 @@ type servedBatch struct {
 
 // Serve puts the commands of another node into this node's queue, if it leads. A command that is not a
 // valid one of a client is refused alone: in the log, it would crash every node that applies it. The
-// parameters are those of cluster.LinkHandler.
+// parameters are those of cluster.Node.Serve.
 func (p *Proposer) Serve(ctx context.Context, kind byte, payload []byte, reply func([]byte, bool)) {
 	var (
 		commands [][]byte

@@ -99,9 +99,6 @@ func (r *Replica) reload(change func(*raft.ReloadableConfig)) error {
 // applied is called with what each entry did, on the goroutine that applies the log.
 func (r *Replica) applied(a *fsm.Applied) {
 	r.snapshots.bytes.Add(a.Bytes)
-	if a.AccessChange != nil {
-		r.snapshots.usersIndex.Store(a.Index)
-	}
 	r.env.ClusterClock.SetSteps(a.ClockSteps)
 	r.noteLevel(a.Level)
 	r.noteUsers(a.Index, a.Term, a.AccessChange != nil)

@@ -23,8 +23,6 @@ import (
 type snapshotTriggers struct {
 	// bytes is the size of the entries applied since the last snapshot.
 	bytes atomic.Uint64
-	// usersIndex is the last entry that has changed the users.
-	usersIndex atomic.Uint64
 	// taking is the outcome of the last snapshot that was due.
 	taking lasterror.Value
 }
@@ -52,9 +50,7 @@ func (r *Replica) takeSnapshots() {
 			entries, bytes = patientEntries*entries, patientBytes*bytes
 		}
 		due := applied >= last+entries || r.snapshots.bytes.Load() >= bytes ||
-			applied > last && now.Sub(taken) >= SnapshotAge || r.hasLostSnapshot(last) ||
-			// An older build that starts without a quorum knows only the users of its snapshot.
-			r.snapshots.usersIndex.Load() > last
+			applied > last && now.Sub(taken) >= SnapshotAge || r.hasLostSnapshot(last)
 		if err == nil && due {
 			if err = r.takeSnapshot(); err == nil {
 				taken = now

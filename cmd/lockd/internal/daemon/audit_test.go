@@ -165,7 +165,7 @@ func TestAThawHasLines(t *testing.T) {
 	} {
 		l := &auditedLog{t: t, table: fsm.New(fsm.Config{})}
 		l.apply(byRoot(&gate.RaiseLevel{Level: 2}))
-		frozen, err := l.table.SuccessorState(gate.Jump, 1)
+		frozen, err := l.table.SuccessorState(0, gate.Jump, 1)
 		var snapshot bytes.Buffer
 		if err == nil {
 			err = errors.Join(frozen.Write(&snapshot), l.table.Restore(io.NopCloser(&snapshot)))

@@ -95,7 +95,7 @@ func (d *daemon) nodeConfig(dirLock io.Closer) cluster.Config {
 	node.KeyIDs, node.CertificateValidity = func() []string { return d.member.Keys.Current().IDs() }, d.validity
 	node.Obstacles = d.obstacles
 	node.Transport, node.Link = d.peers.RaftTransport(), d.peers
-	node.Reader = cluster.Reader(httpapi.NewReader(d.late.now))
+	node.Reader = httpapi.NewReader(d.late.now)
 	node.Timing = node.Timing.Scale(c.TimingMultiplier)
 	node.Timing.SnapshotCheck, node.TrailingLogs = c.Snapshots.Interval, c.Snapshots.TrailingLogs
 	node.SnapshotEntries, node.SnapshotBytes = c.Snapshots.Entries, c.Snapshots.Bytes

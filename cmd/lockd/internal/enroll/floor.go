@@ -47,7 +47,7 @@ func (o TokenOptions) successorState(table *fsm.FSM, written time.Time, stdout i
 	}
 	var first fsm.State
 	caught := applyguard.Catch(func() { // the table does left-over work here
-		first, err = table.SuccessorStateAbove(floor, jump, gate.Wall(clock.now.UnixMilli()))
+		first, err = table.SuccessorState(floor, jump, gate.Wall(clock.now.UnixMilli()))
 	})
 	if caught != nil {
 		return fsm.State{}, cannotStart(caught)
@@ -77,7 +77,7 @@ func (o TokenOptions) jumps() uint64 {
 	return *o.Jumps
 }
 
-// raise returns the arguments of fsm.FSM.SuccessorStateAbove for data whose counters have reached highest.
+// raise returns the arguments of fsm.FSM.SuccessorState for data whose counters have reached highest.
 func (o TokenOptions) raise(highest uint64, clock clockReading) (floor, jump uint64, err error) {
 	switch {
 	case o.Jumps != nil && (*o.Jumps < 1 || *o.Jumps > maxJumps):

@@ -95,7 +95,7 @@ func TestMinTokenRaisesTokensAndNeverLowersThem(t *testing.T) {
 
 func TestJumpsThatAreNotAddedNameTheTokenThatTheLastReleaseWouldGrant(t *testing.T) {
 	table, past := fsm.New(fsm.Config{}), time.Now().Add(-time.Minute)
-	if _, err := table.SuccessorStateAbove(floorAt(past), 0, 0); err != nil {
+	if _, err := table.SuccessorState(floorAt(past), 0, 0); err != nil {
 		t.Fatal(err)
 	}
 	var said strings.Builder

@@ -62,23 +62,22 @@ func (op *Operation) Receipt(r *gate.Result) *gate.Command {
 // Node has the methods of *cluster.Node that an Executor needs.
 type Node interface {
 	Do(ctx context.Context, cmd *gate.Command) (*cluster.Reply, error)
-	Read(ctx context.Context, query []byte) (answer []byte, index uint64, err error)
-	ReadStale(ctx context.Context, query []byte) (answer []byte, index uint64, age time.Duration, err error)
+	SubmitQueries(ctx context.Context, queries []cluster.Query, done func(nth int, answer []byte, index uint64, err error))
+	QueryStale(ctx context.Context, q cluster.Query) (answer []byte, index uint64, age time.Duration, err error)
 	Keepalive(ctx context.Context, caller gate.Caller, ids []gate.SessionID) ([]cluster.Lease, error)
 	Stale() (view *gate.View, index uint64, age time.Duration, known bool)
 }
 
 // An Executor carries out operations. It is safe for concurrent use.
 type Executor struct {
-	node    Node
-	queries querier
-	limits  *admission.Limits
-	clock   func() time.Time
+	node   Node
+	limits *admission.Limits
+	clock  func() time.Time
 }
 
 // NewExecutor returns an Executor for node, whose cluster.Config.Reader must come from NewReader.
 func NewExecutor(node Node, limits *admission.Limits, clock func() time.Time) *Executor {
-	return &Executor{node: node, queries: querierOf(node), limits: limits, clock: clock}
+	return &Executor{node: node, limits: limits, clock: clock}
 }
 
 // Do applies op.Command, whose reply Result describes. If the request is queued, the node keeps its

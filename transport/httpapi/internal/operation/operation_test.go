@@ -1,8 +1,6 @@
 package operation
 
 import (
-	"context"
-	"strings"
 	"testing"
 	"time"
 
@@ -38,7 +36,7 @@ func TestARequestThatEndedUnseenIsAnsweredAsWithdrawn(t *testing.T) {
 	}
 }
 
-// Version 0.1.0 sends and expects these bytes.
+// Nodes of the last release send and expect these bytes.
 func TestTheBytesOfAQueryAndOfItsAnswerStay(t *testing.T) {
 	q := query{&readmodel.Query{
 		Op: readmodel.OpCheck, Caller: gate.Caller{Address: "a"}, User: "u", Verb: 1, Kind: gate.Key, Text: "k",
@@ -52,22 +50,5 @@ func TestTheBytesOfAQueryAndOfItsAnswerStay(t *testing.T) {
 	const answer = "\x00\xc8{\"valid\":false,\"current\":[],\"highest\":0}"
 	if got := NewReader(time.Now)(tabletest.New().Snapshot(), 1, nil, []byte(encoded)); string(got) != answer {
 		t.Errorf("the answer is %q", got)
-	}
-}
-
-// panickingNode is a Node whose Read panics with the query.
-type panickingNode struct{ Node }
-
-func (panickingNode) Read(_ context.Context, query []byte) ([]byte, uint64, error) {
-	panic(string(query))
-}
-
-func TestAPanicInTheReadOfAWrappedNodeFailsThatQuery(t *testing.T) {
-	failed := make(chan error)
-	q := query{&readmodel.Query{Op: readmodel.OpCheck}, time.Now}
-	querierOf(panickingNode{}).SubmitQueries(t.Context(), []cluster.Query{q},
-		func(_ int, _ []byte, _ uint64, err error) { failed <- err })
-	if p := NodeProblem(<-failed, nil); p.Code != api.CodeInternal || !strings.Contains(p.Detail, `"op":"check"`) {
-		t.Errorf("%+v", p)
 	}
 }

@@ -48,7 +48,7 @@ func (e *Executor) read(ctx context.Context, op *Operation) Response {
 func (e *Executor) readStale(ctx context.Context, q query, permit admission.Permit) Response {
 	var answer []byte
 	defer func() { permit.ReleasePage(len(answer)) }()
-	answer, index, age, err := e.queries.QueryStale(ctx, q)
+	answer, index, age, err := e.node.QueryStale(ctx, q)
 	if errors.Is(err, cluster.ErrNoLeader) {
 		return Refusal(problem.NotCaughtUp())
 	}
@@ -96,7 +96,7 @@ func (e *Executor) Submit(ctx context.Context, batch Queries, done func(nth int,
 	if len(batch.queries) == 0 {
 		return
 	}
-	e.queries.SubmitQueries(ctx, batch.queries, func(nth int, answer []byte, index uint64, err error) {
+	e.node.SubmitQueries(ctx, batch.queries, func(nth int, answer []byte, index uint64, err error) {
 		batch.permits[nth].ReleasePage(len(answer))
 		done(nth, responseOf(answer, index, err))
 	})

@@ -44,16 +44,6 @@ func (t *tableReader) freeze(f *gate.FreezeRecord) api.Freeze {
 	return described
 }
 
-// standIn describes a freeze as a tree lock, so that a client that knows no freezes shows its reason.
-func (t *tableReader) standIn(f *gate.FreezeRecord) api.Hold {
-	x := t.freeze(f)
-	run := shortened("freeze:"+x.ID, gate.MaxRunBytes-len("…"))
-	return api.Hold{
-		Freeze: true, User: x.User, RunID: run, Token: f.Window.Token, Mode: api.Exclusive, Scope: api.Tree,
-		AcquiredAt: x.FrozenAt, HeldMS: x.FrozenMS, Reason: x.Reason, Client: x.Client, EndsAt: x.EndsAt,
-	}
-}
-
 // Conflict describes a reference that an acquire did not get.
 func Conflict(c *gate.Conflict, now time.Time) api.Conflict {
 	// The table reports only names that the caller may read. The other rules of the caller are unknown here.
@@ -63,10 +53,6 @@ func Conflict(c *gate.Conflict, now time.Time) api.Conflict {
 	}
 	for i := range c.Holders { // a user who may read a name may also read its tree, and the tree locks above it
 		conflict.Holders[i].Ref = c.Holders[i].Name.Text
-	}
-	if len(c.Freezes) > 0 {
-		conflict.Holders = slices.Insert(conflict.Holders, 0, t.standIn(&c.Freezes[0]))
-		conflict.Holders[0].Ref = c.Freezes[0].Name.Text
 	}
 	return conflict
 }

@@ -21,15 +21,7 @@ func (t *tableReader) lock(name gate.Name, after gate.Cursor, most int) api.Lock
 	for i := range l.CoveredBy {
 		state.CoveredBy = append(state.CoveredBy, t.namedHold(&l.CoveredBy[i]))
 	}
-	if len(l.Freezes) > 0 {
-		state.Freezes = t.freezes(l.Freezes)
-		state.CoveredBy = state.CoveredBy[:min(len(state.CoveredBy), gate.MaxBlockers-1)] // the list has a released bound
-		standIn := api.NamedHold{Ref: l.Freezes[0].Name.Text, Hold: t.standIn(&l.Freezes[0])}
-		if standIn.Ref == name.Text { // Java 0.3.0 takes an exclusive hold of the name for its leader
-			standIn.Mode = api.Shared
-		}
-		state.CoveredBy = append(state.CoveredBy, standIn)
-	}
+	state.Freezes = t.freezes(l.Freezes)
 	for i, wait := range t.waiters(l.WaitingAbove) {
 		ref := l.WaitingAbove[i].Name.Text
 		t.size += len(ref)

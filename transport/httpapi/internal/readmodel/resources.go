@@ -8,8 +8,7 @@ import (
 	"lockd/gate"
 )
 
-// OpResourcesByWord is OpResources with a condition LABEL~=WORD. An older leader refuses it. Under the other name
-// it would take the condition for a label, and return an empty list.
+// OpResourcesByWord is what a follower of 0.9.0 calls OpResources if a condition is LABEL~=WORD.
 const OpResourcesByWord Op = "resources_by_word"
 
 func useCounts(n gate.UseCounts) api.UseCounts {

@@ -10,7 +10,6 @@ import (
 
 // Programs may use these names, which depend on how openapi.yaml words a schema.
 var (
-	_ FormerClient
 	_ = LockAcquire.AsLockAcquire0
 	_ = Check.AsCheck1
 )

@@ -42,7 +42,7 @@ async function useReference(): Promise<void> {
 }
 
 async function useKey(): Promise<void> {
-  const info: Schemas["Client"] = { name: "generated" }; // the name that the schema has in 0.1.0
+  const info: Schemas["ClientInfo"] = { name: "generated" };
   const { id } = await must(client.POST("/v1/sessions", { body: { ttl: "1m", client: info } }));
   const body: Schemas["KeyAcquire"] = { key: "jobs", run_id: "third", limit: 2, session: id, seq: 1 };
   const held = await must(client.POST("/v1/keys/acquire", { body }));
