@@ -89,10 +89,9 @@ groups:
           summary: The nodes differ in version, timing or cluster keys.
           runbook_url: docs/ALERTS.md#lockdmembersdiffer
       - alert: LockdUpgradeUnfinished
-        # A node before 0.5.0 does not report its highest level, so its current level stands in.
         # A node that stays down may still have the old build.
         expr: >-
-          min by (job) (lockd_max_level or lockd_level) > max by (job) (lockd_level)
+          min by (job) (lockd_max_level) > max by (job) (lockd_level)
           unless on (job) max_over_time(up{job=~"lockd.*"}[10m]) == 0
         for: 1h
         labels: {severity: warning}
@@ -198,10 +197,7 @@ groups:
           summary: Holders keep losing their locks.
           runbook_url: docs/ALERTS.md#lockdholdsexpire
       - alert: LockdLongWait
-        # Before 0.5.0, the age stays 0 while the oldest request is dated in the future, which would hide every wait.
-        expr: >-
-          max by (job) (lockd_table_oldest_request_seconds) > 3600
-          or max by (job) (lockd_table_oldest_request_seconds and lockd_table_requests > 0) == 0
+        expr: max by (job) (lockd_table_oldest_request_seconds) > 3600
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -225,13 +221,11 @@ groups:
           summary: The cluster is restored and not yet thawed, so it grants no locks.
           runbook_url: docs/ALERTS.md#lockdfrozen
       # These two ignore a node without a leader, which misses the successes.
-      # Each resource gets its own alert. Nodes before 0.5.0 report only the count of each group.
+      # Each resource gets its own alert.
       - alert: LockdJobOverdue
         expr: >-
           max by (job, group, since)
           (lockd_resource_problems{problem="overdue"} and on (job, instance) lockd_has_leader == 1) > 0
-          or on (job, group)
-          max by (job, group) (lockd_resources_overdue and on (job, instance) lockd_has_leader == 1) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -241,8 +235,6 @@ groups:
         expr: >-
           max by (job, group, since)
           (lockd_resource_problems{problem="failing"} and on (job, instance) lockd_has_leader == 1) > 0
-          or on (job, group)
-          max by (job, group) (lockd_resources_failing and on (job, instance) lockd_has_leader == 1) > 0
         for: 15m
         labels: {severity: warning}
         annotations:

@@ -399,13 +399,13 @@ tests:
     interval: 1m
     input_series:
       - {series: 'lockd_has_leader{job="lockd",instance="n1"}', values: '1x95'}
-      - {series: 'lockd_resources_overdue{job="lockd",instance="n1",group="jobs"}', values: '0x10 1x85'}
-      - {series: 'lockd_resources_failing{job="lockd",instance="n1",group="lab"}', values: '0x10 2x85'}
-      - {series: 'lockd_resources_overdue{job="lockd",instance="n1",group="ci"}', values: '0x10 1x3 0x80'}
-      - {series: 'lockd_resources_failing{job="lockd",instance="n1",group="ci"}', values: '0x10 1x10 0x75'}
+      - {series: 'lockd_resource_problems{job="lockd",instance="n1",group="jobs",problem="overdue"}', values: '0x10 1x85'}
+      - {series: 'lockd_resource_problems{job="lockd",instance="n1",group="lab",problem="failing"}', values: '0x10 2x85'}
+      - {series: 'lockd_resource_problems{job="lockd",instance="n1",group="ci",problem="overdue"}', values: '0x10 1x3 0x80'}
+      - {series: 'lockd_resource_problems{job="lockd",instance="n1",group="ci",problem="failing"}', values: '0x10 1x10 0x75'}
       - {series: 'lockd_has_leader{job="lockd",instance="n2"}', values: '0x95'}
-      - {series: 'lockd_resources_overdue{job="lockd",instance="n2",group="ci"}', values: '1x95'}
-      - {series: 'lockd_resources_failing{job="lockd",instance="n2",group="ci"}', values: '1x95'}
+      - {series: 'lockd_resource_problems{job="lockd",instance="n2",group="ci",problem="overdue"}', values: '1x95'}
+      - {series: 'lockd_resource_problems{job="lockd",instance="n2",group="ci",problem="failing"}', values: '1x95'}
     promql_expr_test:
       - expr: group by (alertname, group) (count_over_time(ALERTS{alertstate="firing",group!=""}[2h]))
         eval_time: 90m
@@ -453,13 +453,13 @@ tests:
         eval_time: 90m
         exp_samples:
           - {labels: '{alertname="LockdUpgradeUnfinished"}', value: 1}
-  - name: An upgrade from 0.4.0 takes 40 minutes, and is finished 40 minutes later
+  - name: An upgrade takes 40 minutes, and is finished 40 minutes later
     interval: 1m
     input_series:
       - {series: 'lockd_level{job="lockd",instance="n1"}', values: '4x80 5x15'}
       - {series: 'lockd_max_level{job="lockd",instance="n1"}', values: '5x95'}
       - {series: 'lockd_level{job="lockd",instance="n2"}', values: '4x80 5x15'}
-      - {series: 'lockd_max_level{job="lockd",instance="n2"}', values: '_x40 5x55'}
+      - {series: 'lockd_max_level{job="lockd",instance="n2"}', values: '4x39 5x55'}
     promql_expr_test:
       - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
         eval_time: 90m
@@ -486,32 +486,10 @@ tests:
       - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
         eval_time: 90m
         exp_samples: []
-  - name: The oldest request is dated in the future
-    interval: 1m
-    input_series:
-      - {series: 'lockd_table_oldest_request_seconds{job="lockd",instance="n1"}', values: '0x95'}
-      - {series: 'lockd_table_requests{job="lockd",instance="n1"}', values: '2x95'}
-    promql_expr_test:
-      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
-        eval_time: 90m
-        exp_samples:
-          - {labels: '{alertname="LockdLongWait"}', value: 1}
-  - name: Short waits look future-dated to one node, and then the queue is empty
-    interval: 1m
-    input_series:
-      - {series: 'lockd_table_oldest_request_seconds{job="lockd",instance="n1"}', values: '0x95'}
-      - {series: 'lockd_table_requests{job="lockd",instance="n1"}', values: '2x40 0x55'}
-      - {series: 'lockd_table_oldest_request_seconds{job="lockd",instance="n2"}', values: '3x40 0x55'}
-      - {series: 'lockd_table_requests{job="lockd",instance="n2"}', values: '2x40 0x55'}
-    promql_expr_test:
-      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
-        eval_time: 90m
-        exp_samples: []
   - name: One resource stays overdue, and a second recovers just as a third follows
     interval: 1m
     input_series:
       - {series: 'lockd_has_leader{job="lockd",instance="n1"}', values: '1x95'}
-      - {series: 'lockd_resources_overdue{job="lockd",instance="n1",group="g"}', values: '2x95'}
       - series: 'lockd_resource_problems{job="lockd",instance="n1",group="g",problem="overdue",since=""}'
         values: '0x95'
       - series: 'lockd_resource_problems{job="lockd",instance="n1",group="g",problem="overdue",since="a"}'
@@ -530,7 +508,6 @@ tests:
     interval: 1m
     input_series:
       - {series: 'lockd_has_leader{job="lockd",instance="n1"}', values: '1x95'}
-      - {series: 'lockd_resources_failing{job="lockd",instance="n1",group="g"}', values: '2x95'}
       - series: 'lockd_resource_problems{job="lockd",instance="n1",group="g",problem="failing",since=""}'
         values: '0x95'
       - series: 'lockd_resource_problems{job="lockd",instance="n1",group="g",problem="failing",since="a"}'

@@ -240,13 +240,6 @@ func TestALeaderThatWaitsForItsFleetDoesNotLookHealthy(t *testing.T) {
 	if !strings.HasPrefix(line, "Waiting: "+leader.Name+" reports: it is stopping") {
 		t.Errorf("restart says %q", line)
 	}
-	hasTried := func() bool {
-		status, err := f.clients[0].Status(t.Context())
-		return err == nil && !status.Trying && len(status.Obstacles) > 0
-	}
-	if real.Poll(time.Second, hasTried) {
-		t.Error("'lockd restart' of 0.7.0 would not wait")
-	}
 }
 
 func TestTheClientsOfAStoppingFollowerMoveWhileItStillServes(t *testing.T) {

@@ -89,7 +89,7 @@ func noteRecord(n *gate.Note) auditlog.Record {
 }
 
 func eventRecord(e *gate.Event, position, level uint32) auditlog.Record {
-	r := recordBy(e.By, e.ByClient && level >= 2) // builds of level 1 write the same lines
+	r := recordBy(e.By, e.ByClient && level >= 2) // a replay must repeat the lines that level 1 wrote
 	r.Position, r.Kind, r.Reason, r.Member = position, e.Kind.String(), e.Reason, e.Leader
 	r.Owner, r.RunID, r.Session, r.Token = e.User.Name(), e.Run, e.Session.String(), e.Token
 	if d := e.Details; d != nil {

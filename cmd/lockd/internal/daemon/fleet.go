@@ -20,8 +20,8 @@ const (
 )
 
 // moveFleet lets a fleet of clients leave gradually, because thousands of handshakes at once would keep the other
-// nodes from answering keepalives. A leader first hands over: Go clients of 0.7.0 and earlier all gather there, and
-// follow it while their old connections still work.
+// nodes from answering keepalives. A leader first hands over, so that the clients that have moved to it follow
+// while their old connections still work.
 //
 // It returns the timeout for the rest of the stop. Both together stay within the 20 s of the systemd unit.
 func (d *daemon) moveFleet() time.Duration {

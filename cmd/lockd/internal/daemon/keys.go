@@ -45,7 +45,7 @@ func (d *daemon) checkKeysFit(ids []string) error {
 		if !d.peers.IsConnected(m.ID) {
 			continue
 		}
-		if m.KeyIDs == "" { // it answers late, or is too old to tell. Between two rounds it has the keys of this node
+		if m.KeyIDs == "" { // it answers late. Between two rounds it has the keys of this node
 			m.KeyIDs = strings.Join(d.member.Keys.Current().IDs(), ",")
 		}
 		if !enroll.KeysFit(ids, strings.Split(m.KeyIDs, ",")) {

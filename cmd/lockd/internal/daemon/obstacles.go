@@ -63,8 +63,7 @@ func (d *daemon) obstacles() (found []cluster.Obstacle, isTrying bool) {
 	for i := range found {
 		found[i].Member = memberid.Name(d.member.Identity.ID)
 	}
-	// 'lockd restart' of 0.7.0 ignores fleetObstacles, but waits while a member is trying.
-	return found, isTrying || d.isMovingFleet.Load()
+	return found, isTrying
 }
 
 // runTrials makes trials until ctx is done.

@@ -2,16 +2,12 @@ package service
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net"
 	"slices"
-	"syscall"
 	"time"
 
 	"lockd/api"
 	"lockd/client"
-	"lockd/cmd/lockd/internal/host"
 )
 
 // trialPoll is the time between two looks whether the members have tried new connections.
@@ -31,7 +27,7 @@ func Obstacles(ctx context.Context, socket string) []error {
 	if err != nil {
 		return nil
 	}
-	return findObstacles(ctx, status, false)
+	return findObstacles(status, false)
 }
 
 // isStopping reports whether the member looks well, but only serves until its clients have moved. The text is all
@@ -52,7 +48,7 @@ func statusAfterTrials(ctx context.Context, node *client.Client) (*api.Status, e
 // findObstacles returns those that a restart of the node asked could turn into an outage. The files of other
 // members do not count, because mending them may need restarts. withConfig is false if the caller has read
 // the configuration and the certificate itself, perhaps as a newer version than the node.
-func findObstacles(ctx context.Context, s *api.Status, withConfig bool) (found []error) {
+func findObstacles(s *api.Status, withConfig bool) (found []error) {
 	for _, o := range s.Obstacles {
 		counts := o.Member == s.Node
 		switch o.Kind {
@@ -65,18 +61,6 @@ func findObstacles(ctx context.Context, s *api.Status, withConfig bool) (found [
 		}
 		if counts {
 			found = append(found, fmt.Errorf("%s reports: %s; %s", o.Member, o.Text, o.Remedy))
-		}
-	}
-	// In an upgrade, the running node may be too old to try.
-	for _, m := range s.Members {
-		if len(found) > 0 || m.ID == s.Node || !m.Healthy || m.PeerAddr == "" {
-			continue
-		}
-		// rpm runs a package's scripts without a network, which says nothing about the node's.
-		_, err := host.Reach(ctx, m.PeerAddr)
-		if err != nil && !errors.Is(err, syscall.ENETUNREACH) && !errors.As(err, new(*net.DNSError)) {
-			found = append(found, fmt.Errorf("no new connection reaches %s at %s: %w; look at its firewall",
-				m.ID, m.PeerAddr, err))
 		}
 	}
 	return found

@@ -154,7 +154,7 @@ func takeTurn(
 	if err != nil {
 		return err
 	}
-	found := findObstacles(ctx, status, checkCertificate == nil)
+	found := findObstacles(status, checkCertificate == nil)
 	if checkCertificate != nil {
 		found = append(found, checkCertificate())
 	}
@@ -209,8 +209,7 @@ func checkDispensable(s *api.Status) error {
 	return nil
 }
 
-// isWell reports whether the member can acknowledge the next log entry. Version 0.1.0 neither reports
-// nor passes on NotReady, so the term, the lag and the contact count as well.
+// isWell reports whether the member can acknowledge the next log entry, and is close behind the leader.
 func isWell(s *api.Status, m *api.Member) bool {
 	follows := m.LastContactMS != nil && *m.LastContactMS < maxRestartContact.Milliseconds()
 	return s.Leader != nil && m.IsReady() && m.Term == s.Term && m.AppliedLag <= maxRestartLag &&

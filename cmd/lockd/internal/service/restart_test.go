@@ -31,8 +31,8 @@ func TestANodeRestartsOnlyIfTheOthersCanAcknowledgeTheNextEntry(t *testing.T) {
 		{"no log yet", func(m *api.Member) { m.NotReady = "it is not receiving the leader's log yet" }, "behind: n3"},
 		{"a stall", func(m *api.Member) { m.NotReady, m.StalledMS = "its disk", 4000 }, "n3 (its disk has stalled)"},
 		{"down", func(m *api.Member) { m.Healthy = false }, "n3. Start lockd where it is stopped"},
-		{"0.1.0 without contact", func(m *api.Member) { m.LastContactMS = new(int64(1000)) }, "behind: n3"},
-		{"0.1.0 far behind", func(m *api.Member) { m.AppliedLag = 1001 }, "behind: n3"},
+		{"without contact", func(m *api.Member) { m.LastContactMS = new(int64(1000)) }, "behind: n3"},
+		{"far behind", func(m *api.Member) { m.AppliedLag = 1001 }, "behind: n3"},
 	} {
 		s := threeVoters()
 		c.change(&s.Members[2])
@@ -48,7 +48,7 @@ func TestARestartWaitsForAStoppingMemberButNotForAFailedTask(t *testing.T) {
 		for _, member := range []string{"n1", "n3"} {
 			s := threeVoters()
 			s.Obstacles = []api.Obstacle{{Member: member, Kind: api.ObstacleTask, Text: text}}
-			if found := findObstacles(t.Context(), s, true); len(found) != want {
+			if found := findObstacles(s, true); len(found) != want {
 				t.Errorf("%s reports %q: the restart waits for %v", member, text, found)
 			}
 		}
