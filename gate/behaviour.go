@@ -1,7 +1,7 @@
 package gate
 
 // A behaviour is something that the table does only from some level on. Its value is that level. This file
-// lists all that the same command does differently at two levels, and rule 18 lists those that users notice.
+// lists all that the same command does differently at two levels (rule 18).
 // Fields and operations that a level adds are in Command.Needs.
 type behaviour uint32
 
