@@ -18,7 +18,6 @@ import (
 	"lockd/cmd/lockd/internal/logwriter"
 	"lockd/cmd/lockd/internal/service"
 	"lockd/internal/buildinfo"
-	"lockd/internal/sdnotify"
 )
 
 // version is set by the linker in a release.
@@ -40,9 +39,7 @@ func main() {
 	context.AfterFunc(ctx, stop) // a second signal kills the process at once
 	// The node keeps running when the program that reads its log goes away.
 	signal.Ignore(syscall.SIGPIPE)
-	env := os.Environ()
-	sdnotify.HideEnvironment()
-	os.Exit(run(ctx, os.Args, env, os.Stdout, os.Stderr))
+	os.Exit(run(ctx, os.Args, os.Environ(), os.Stdout, os.Stderr))
 }
 
 // run is the whole command. It serves until ctx is cancelled and returns the exit code.
@@ -53,8 +50,7 @@ func run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 	signal.Notify(hangups, syscall.SIGHUP) // for good: SIGHUP must not kill a node that stops, either
 	p := &program{
 		env: env, stdin: os.Stdin, stdout: stdout, log: log, flushLog: log.Flush, logErr: log.Err,
-		hangups: hangups, manager: sdnotify.New(env, os.Getpid()),
-		installation: config.DefaultInstallation(), service: service.Default(stdout),
+		hangups: hangups, installation: config.DefaultInstallation(), service: service.Default(stdout),
 	}
 	p.path, _ = exec.LookPath(args[0]) // without one, the node cannot restart itself
 	switch err := p.app().RunContext(ctx, args); {
@@ -93,7 +89,6 @@ type program struct {
 	// logErr says why log loses lines.
 	logErr  func() error
 	hangups <-chan os.Signal
-	manager *sdnotify.Notifier
 
 	installation config.Installation
 	service      *service.Service

@@ -67,6 +67,7 @@ func TestANodeServesItsUnixSocketAndSurvivesHangups(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer manager.Close()
+	t.Setenv("NOTIFY_SOCKET", notify)
 	var log bytes.Buffer
 	told := func(want string) {
 		t.Helper()
@@ -90,7 +91,7 @@ func TestANodeServesItsUnixSocketAndSurvivesHangups(t *testing.T) {
 	if err := syscall.Kill(os.Getpid(), syscall.SIGHUP); err != nil {
 		t.Fatal(err)
 	}
-	told("RELOADING=1")
+	told("RELOADING=1\nMONOTONIC_USEC=")
 	told("READY=1")
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return unixsocket.Dial(ctx, path) }
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: dial}}

@@ -102,7 +102,7 @@ func (p *program) serve(ctx context.Context, n *node) error {
 	serving, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	process := daemon.Process{
-		Version: version, Log: p.log, Manager: p.manager, Hangups: p.hangups, Certificate: n.certificate,
+		Version: version, Log: p.log, Hangups: p.hangups, Certificate: n.certificate,
 		LogErr: p.logErr, Creates: p.service.Creates,
 		NextConfig:     func() (*config.Config, error) { return p.loadConfig(n.config.Source.Args, p.env) },
 		DropPrivileges: func() error { return p.service.DropPrivileges(n.config) },

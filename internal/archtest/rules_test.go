@@ -208,7 +208,7 @@ var layers = map[string]layer{
 	},
 	ctl + "exit": {inside: []string{"api", "client"}, outside: []string{xsys}, never: []string{"log"}},
 	"cmd/lockd": {
-		inside:  []string{"internal/buildinfo", "internal/sdnotify", "cluster/datadir", clusterkey, memberid, textfile},
+		inside:  []string{"internal/buildinfo", "cluster/datadir", clusterkey, memberid, textfile},
 		outside: []string{cli},
 		never:   []string{"net", "net/http", "log/slog"},
 	},
@@ -227,11 +227,11 @@ var layers = map[string]layer{
 	"cmd/lockd/internal/daemon": {
 		inside: []string{"cmd/lockd/internal/config", "cmd/lockd/internal/enroll", "cmd/lockd/internal/memory",
 			"api", "cluster", "cluster/datadir", "fsm", "fsm/access", "fsm/membership", "gate", "internal/auditlog",
-			"internal/logdedupe", "internal/sdnotify", "metrics", "transport/httpapi", "transport/peer",
+			"internal/logdedupe", "metrics", "transport/httpapi", "transport/peer",
 			"transport/peer/addressbook", "transport/peer/bootstrap", "transport/peer/clonecheck",
 			"internal/othercluster",
 			"cmd/lockd/internal/host", applyguard, attributes, clusterkey, lasterror, memberid, socket, textfile},
-		outside: []string{hclog, prom, xsys},
+		outside: []string{hclog, prom, xsys, "github.com/coreos/go-systemd/v22/daemon"},
 		never:   []string{"os/exec", "log/slog"},
 	},
 	"cmd/lockd/internal/host": {

@@ -27,7 +27,6 @@ import (
 	"lockd/internal/chans"
 	"lockd/internal/logdedupe"
 	"lockd/internal/othercluster"
-	"lockd/internal/sdnotify"
 	"lockd/metrics"
 	"lockd/transport/httpapi"
 	"lockd/transport/peer"
@@ -48,8 +47,7 @@ type Process struct {
 	// Log gets the log lines. It must not block.
 	Log io.Writer
 	// LogErr says why Log loses lines. It may be nil.
-	LogErr  func() error
-	Manager *sdnotify.Notifier
+	LogErr func() error
 	// Hangups delivers SIGHUP.
 	Hangups <-chan os.Signal
 	// Certificate is that of --tls-cert, or nil.

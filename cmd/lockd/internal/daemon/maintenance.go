@@ -5,11 +5,11 @@ import (
 	"sync"
 	"time"
 
+	systemd "github.com/coreos/go-systemd/v22/daemon"
 	"github.com/hashicorp/go-hclog"
 
 	"lockd/internal/chans"
 	"lockd/internal/lasterror"
-	"lockd/internal/sdnotify"
 )
 
 // maintenance is what the process does while the node serves: it reads files anew, and keeps the
@@ -37,7 +37,7 @@ func (m *maintenance) start() (stop func()) {
 	return func() {
 		stopLoops()
 		if m.processGoesOn == nil || !m.processGoesOn() { // systemd kills a process that stops for too long
-			m.tell(m.Manager.Send(sdnotify.Stopping))
+			m.tell(systemd.SdNotifyStopping)
 		}
 	}
 }
@@ -46,7 +46,11 @@ func (m *maintenance) start() (stop func()) {
 func (m *maintenance) startLoops() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var loops sync.WaitGroup
-	if interval := m.Manager.WatchdogInterval(); interval > 0 {
+	interval, err := systemd.SdWatchdogEnabled(false)
+	if err != nil {
+		m.logger.Warn("the service manager's watchdog is ignored", "error", err)
+	}
+	if interval > 0 {
 		loops.Go(func() { m.feedWatchdog(ctx, interval/2) })
 	}
 	for _, loop := range m.loops {
@@ -57,15 +61,16 @@ func (m *maintenance) startLoops() (stop func()) {
 		loops.Go(func() { m.watchExpiry(ctx) })
 	}
 	loops.Go(func() { m.reloadOnHangup(ctx) })
-	m.tell(m.Manager.Send(sdnotify.Ready))
+	m.tell(systemd.SdNotifyReady)
 	return func() {
 		cancel()
 		loops.Wait()
 	}
 }
 
-// tell logs that the service manager could not be told something.
-func (m *maintenance) tell(err error) {
+// tell sends state to the service manager, if there is one, and logs a failure.
+func (m *maintenance) tell(state string) {
+	_, err := systemd.SdNotify(false, state)
 	if m.told != nil {
 		m.told.Set(err)
 	}
@@ -76,14 +81,14 @@ func (m *maintenance) tell(err error) {
 
 func (m *maintenance) reloadOnHangup(ctx context.Context) {
 	for chans.Await(ctx, m.Hangups) {
-		m.tell(m.Manager.Reloading())
+		m.tell(systemd.SdNotifyReloading + "\n" + systemd.SdNotifyMonotonicUsec())
 		m.logger.Info("SIGHUP: reading certificates and keys again")
 		for _, reload := range m.reload {
 			if err := reload(); err != nil {
 				m.logger.Error("a file is broken; its old content stays in use", "error", err)
 			}
 		}
-		m.tell(m.Manager.Send(sdnotify.Ready))
+		m.tell(systemd.SdNotifyReady)
 	}
 }
 
@@ -99,7 +104,7 @@ func (m *maintenance) feedWatchdog(ctx context.Context, interval time.Duration) 
 		case err != nil:
 			m.logger.Error("the node is hung, and the service manager will kill it", "error", err)
 		default:
-			m.tell(m.Manager.Send(sdnotify.Watchdog))
+			m.tell(systemd.SdNotifyWatchdog)
 		}
 	}
 }

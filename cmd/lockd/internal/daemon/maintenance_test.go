@@ -15,7 +15,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"lockd/internal/sdnotify"
 	"lockd/test/testenv"
 )
 
@@ -35,15 +34,15 @@ func withMaintenance(t *testing.T, test func(m *maintenanceTest)) {
 		t.Fatal(err)
 	}
 	defer manager.Close()
+	t.Setenv("NOTIFY_SOCKET", path)
+	t.Setenv("WATCHDOG_USEC", "60000000")
+	t.Setenv("WATCHDOG_PID", "")
 	testenv.Bubble(t, func(t *testing.T) {
 		m := &maintenanceTest{t: t, hangups: make(chan os.Signal, 1), manager: manager}
 		m.maintenance = &maintenance{
-			logger: hclog.New(&hclog.LoggerOptions{Output: &m.log}),
-			Process: &Process{
-				Manager: sdnotify.New([]string{"NOTIFY_SOCKET=" + path, "WATCHDOG_USEC=60000000"}, 1),
-				Hangups: m.hangups,
-			},
-			alive: func(context.Context) error { return nil },
+			logger:  hclog.New(&hclog.LoggerOptions{Output: &m.log}),
+			Process: &Process{Hangups: m.hangups},
+			alive:   func(context.Context) error { return nil },
 		}
 		test(m)
 	})
@@ -132,7 +131,7 @@ func TestAnExpiredCertificateIsReportedOnceADay(t *testing.T) {
 			m.t.Fatal(err)
 		}
 		m.Certificate.logger = m.logger
-		m.Manager = new(sdnotify.Notifier)
+		m.t.Setenv("WATCHDOG_USEC", "") // the test does not read the socket, which would fill up
 		stop := m.start()
 		time.Sleep(3*expiryCheck + time.Hour)
 		stop()
