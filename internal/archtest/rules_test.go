@@ -214,7 +214,7 @@ var layers = map[string]layer{
 	},
 	"cmd/lockd/internal/config": {
 		inside:  []string{"cluster", "cluster/datadir", "transport/peer/bootstrap", duration, memberid, textfile},
-		outside: []string{cli, yaml, hclog, "github.com/xrash/smetrics"},
+		outside: []string{cli, yaml, hclog},
 		never:   []string{"net/http", "os/exec", "syscall", "log/slog"},
 	},
 	"cmd/lockd/internal/enroll": {

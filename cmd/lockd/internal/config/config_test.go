@@ -88,7 +88,7 @@ func TestAWrongStartSaysWhatToDo(t *testing.T) {
 	}{
 		{"unknown key", "nmae: n1\n", nil, nil, `lockd.yaml:1: unknown key "nmae"`},
 		{"key given twice", "name: a\nname: b\n", nil, nil, `"name" already defined`},
-		{"no mapping", "- name\n", nil, nil, "cannot"},
+		{"no mapping", "- name\n", nil, nil, "expected settings"},
 		{"nested value", "name: {a: b}\n", nil, nil, "expected one value"},
 		{"bad value in the file", "timing-multiplier: fast\n", nil, nil,
 			`"fast" is not a valid value for --timing-multiplier`},

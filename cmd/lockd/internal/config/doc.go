@@ -6,6 +6,6 @@
 //
 // Start reading at Config in config.go. flags.go has the one list of settings, load.go combines the
 // sources, sources.go and file.go read them, and check.go checks the values. values.go parses booleans
-// and sizes, and mistakes.go words the errors of the file. doubts.go finds settings that may not mean what
-// they seem to. addresses.go fills in the addresses that the operator has left out.
+// and sizes, and typos.go finds characters that only look like ASCII. doubts.go finds settings that may
+// not mean what they seem to. addresses.go fills in the addresses that the operator has left out.
 package config

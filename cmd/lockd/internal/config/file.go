@@ -13,7 +13,6 @@ import (
 	"github.com/urfave/cli/v2"
 	"go.yaml.in/yaml/v4"
 
-	"lockd/cluster/datadir"
 	"lockd/internal/textfile"
 )
 
@@ -55,10 +54,10 @@ func (l *Loader) setFromFile(c *cli.Context) error {
 	for _, e := range entries {
 		value, isFlat := textOf(e.value)
 		switch {
-		case !isFlat:
-			return f.errorAt(f.explainNesting(e))
 		case !slices.Contains(f.keys, e.key):
-			return f.errorAt(e.line, f.explainKey(e.key))
+			return f.errorAt(e.line, fmt.Sprintf("unknown key %q: the keys are %s", e.key, strings.Join(f.keys, ", ")))
+		case !isFlat:
+			return f.errorAt(e.line, "expected one value or a list of values for "+e.key)
 		}
 		if err := l.set(c, e.key, value, origin{place: f.place(e.line), typo: typoIn(e)}); err != nil {
 			return err
@@ -77,37 +76,50 @@ func (f *configFile) errorAt(line int, message string) error {
 func (f *configFile) entries() ([]entry, error) {
 	var document yaml.Node
 	if err := yaml.Unmarshal([]byte(f.text), &document); err != nil {
-		return nil, f.explainSyntax(err)
+		return nil, f.parserError(err)
 	}
-	written := make(map[string]entry)
+	keyLines := make(map[string]int)
 	for _, root := range document.Content {
-		for _, e := range entriesOf(root) {
-			if first, found := written[e.key]; found {
-				return nil, f.errorAt(e.line, explainDuplicate(first, e))
-			}
-			written[e.key] = e
+		if root.Kind == yaml.ScalarNode && root.Tag == "!!null" {
+			continue
+		}
+		if root.Kind != yaml.MappingNode { // the parser's error would quote the text
+			return nil, f.errorAt(root.Line, `expected settings such as "name: n1"`)
+		}
+		for pair := range slices.Chunk(root.Content, 2) {
+			keyLines[pair[0].Value] = pair[0].Line
 		}
 	}
 	var values map[string]yaml.Node // unlike document, it has merge keys resolved
 	if err := yaml.Unmarshal([]byte(f.text), &values); err != nil {
-		return nil, f.explainSyntax(err)
+		return nil, f.parserError(err)
 	}
 	var entries []entry
 	for _, key := range slices.Sorted(maps.Keys(values)) {
-		entries = append(entries, entry{key, new(values[key]), cmp.Or(written[key].line, values[key].Line)})
+		entries = append(entries, entry{key, new(values[key]), cmp.Or(keyLines[key], values[key].Line)})
 	}
 	slices.SortStableFunc(entries, func(a, b entry) int { return cmp.Compare(a.line, b.line) })
 	return entries, nil
 }
 
-// entriesOf returns the entries of a mapping, and none for another node.
-func entriesOf(node *yaml.Node) (entries []entry) {
-	if node.Kind == yaml.MappingNode {
-		for pair := range slices.Chunk(node.Content, 2) {
-			entries = append(entries, entry{pair[0].Value, pair[1], pair[0].Line})
-		}
+// parserError adds the file to an error of the YAML parser. It leaves out messages that quote a value,
+// because --config may name a secret file by mistake.
+func (f *configFile) parserError(err error) error {
+	failure, ok := errors.AsType[*yaml.LoadError](err)
+	if !ok {
+		return fmt.Errorf("%s: %w", f.path, err)
 	}
-	return entries
+	message := failure.Message
+	switch {
+	case failure.Stage == yaml.ComposerStage || failure.Stage == yaml.ResolverStage:
+		message = "invalid alias or tag: put a value in quotes if it begins with * or !"
+	case failure.ContextMsg != "" && failure.ContextMark.Line != failure.Mark.Line:
+		message += fmt.Sprintf(" (%s in line %d)", failure.ContextMsg, failure.ContextMark.Line)
+	}
+	if failure.Mark.Line == 0 {
+		return fmt.Errorf("%s: %s", f.path, message)
+	}
+	return f.errorAt(failure.Mark.Line, message)
 }
 
 // textOf returns a value, or a list of values joined with commas. isFlat is false for other nodes.
@@ -160,25 +172,3 @@ func (f *configFile) ignoredPart() string {
 }
 
 var documentMarker = regexp.MustCompile(`^(---|\.\.\.)(\s|$)`)
-
-// checkTypos deals with the values that passed all checks although they contain a curly quote or the
-// like. It refuses those with which no node can have run, and warns of the others.
-func (l *Loader) checkTypos() error {
-	c := &l.config
-	paths := map[string]string{
-		"data-dir": c.DataDir, "cluster-key": c.ClusterKey, "tls-cert": c.Client.TLSCert, "tls-key": c.Client.TLSKey,
-	}
-	for _, name := range l.settings {
-		from := c.Source.origins[name]
-		if from.typo == "" {
-			continue
-		}
-		path, isPath := paths[name]
-		isListener := name == "listen" || name == "peer-listen" || name == "peer-advertise" && c.Peer.Listen == ""
-		if isListener || isPath && !datadir.Exists(path) {
-			return refuse(name, "%s", from.typo)
-		}
-		c.Warnings = append(c.Warnings, from.place+": "+from.typo)
-	}
-	return nil
-}

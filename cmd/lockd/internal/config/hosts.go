@@ -2,6 +2,7 @@ package config
 
 import (
 	"net/netip"
+	"strconv"
 	"strings"
 )
 
@@ -62,5 +63,9 @@ func hostAdvice(text string) string {
 	if len(hosts) == 0 {
 		return ", such as locks.example.com, *.example.com or fd00::1"
 	}
-	return ". Write: " + quoted(strings.Join(hosts, ","))
+	list := strings.Join(hosts, ",")
+	if strings.ContainsAny(list, "*:") { // these have a meaning in YAML
+		list = strconv.Quote(list)
+	}
+	return ". Write: " + list
 }

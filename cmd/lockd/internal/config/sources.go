@@ -13,7 +13,7 @@ import (
 type origin struct {
 	// place is the name of a variable, or FILE:LINE.
 	place string
-	// typo describes a character of the value that only looks like ASCII, and gives the right line.
+	// typo describes a character of the value that only looks like ASCII.
 	typo string
 }
 
