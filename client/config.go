@@ -17,7 +17,6 @@ import (
 
 	"lockd/api"
 	"lockd/client/internal/wire"
-	"lockd/internal/textfile"
 )
 
 // Config configures a client. A field that is zero has its default value.
@@ -194,8 +193,8 @@ func (c *Config) tlsTrusting(pem []byte) (*tls.Config, error) {
 	if c.CACert != "" || c.authority != "" {
 		t.RootCAs = x509.NewCertPool()
 		if !t.RootCAs.AppendCertsFromPEM(pem) {
-			err := fmt.Errorf("%s contains no PEM certificate", cmp.Or(c.CACert, "ca in the credentials"))
-			return nil, fmt.Errorf("%w: %w", ErrConfig, textfile.Explain("the file", pem, err))
+			source := cmp.Or(c.CACert, "ca in the credentials")
+			return nil, fmt.Errorf("%w: %s contains no PEM certificate", ErrConfig, source)
 		}
 	}
 	if c.ClientCert == "" {
@@ -212,7 +211,6 @@ func (c *Config) tlsTrusting(pem []byte) (*tls.Config, error) {
 		}
 		pair, err := tls.X509KeyPair(cert, key)
 		if err != nil {
-			err = textfile.Explain(c.ClientKey, key, textfile.Explain(c.ClientCert, cert, err))
 			return nil, fmt.Errorf("%s with key %s: %w", c.ClientCert, c.ClientKey, err)
 		}
 		return &pair, nil

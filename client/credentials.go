@@ -22,7 +22,8 @@ func readCredentials(source string) (*api.Credentials, error) {
 	if !bytes.HasPrefix(text, []byte("{")) {
 		var err error
 		if text, err = wire.ReadFile(source); err != nil {
-			if strings.Contains(source, usertoken.Prefix) || len(source) > maxNameBytes {
+			mayBeSecret := strings.Contains(source, usertoken.Prefix) || len(source) > maxNameBytes
+			if mayBeSecret && !errors.Is(err, textfile.ErrNotText) {
 				err = errors.New("this is neither a readable file nor the content of one; " + advice)
 			}
 			return nil, fmt.Errorf("credentials: %w", err)
@@ -31,8 +32,7 @@ func readCredentials(source string) (*api.Credentials, error) {
 	}
 	var credentials api.Credentials
 	if err := api.Unmarshal(bytes.TrimRightFunc(text, unicode.IsSpace), &credentials); err != nil {
-		err = fmt.Errorf("credentials: %s is cut off or invalid%s; %s", what, faultIn(text, err), advice)
-		return nil, textfile.Explain(what, text, err)
+		return nil, fmt.Errorf("credentials: %s is cut off or invalid%s; %s", what, faultIn(text, err), advice)
 	}
 	if _, err := usertoken.Hash(credentials.Token); err != nil {
 		return nil, fmt.Errorf("credentials: %s: %w", what, err)

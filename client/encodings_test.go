@@ -14,7 +14,7 @@ import (
 
 func saved(t *testing.T, raw []byte) string {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "file")
+	path := filepath.Join(t.TempDir(), "lockd_ci") // the name begins like a token
 	if err := os.WriteFile(path, raw, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +50,8 @@ func TestFilesMayHaveAnyEncoding(t *testing.T) {
 
 func TestBrokenCredentialsAreExplainedWithoutTheToken(t *testing.T) {
 	for text, want := range map[string]string{
-		"{\n“token”: “secret”}":        "contains a curly quote",
+		"{\n“token”: “secret”}":        "line 2 is not valid JSON",
+		"{\"token\": \"secret\xe9\"}":  "lockd_ci: line 1 is not valid text: save the file as UTF-8",
 		"{\n\n\"token\": \"secret\",}": "line 3 is not valid JSON",
 		"\ufeff\r\n":                   "it is empty",
 	} {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"path"
 
 	"github.com/urfave/cli/v2"
@@ -74,6 +75,9 @@ func (a *app) readInventory(r *request, below string) (wanted map[string]api.Lab
 		}
 	}
 	text, err := textfile.ReadFile(options.File)
+	if errors.Is(err, textfile.ErrNotText) {
+		return nil, exit.Usagef("%v. If it is a workbook, save the sheet as CSV in UTF-8", err)
+	}
 	if err != nil {
 		return nil, exit.With(exit.Usage, err)
 	}

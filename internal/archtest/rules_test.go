@@ -141,7 +141,10 @@ var layers = map[string]layer{
 	},
 	"metrics": {inside: []string{"api", "cluster", "fsm", "gate", memberid}, outside: []string{prom}},
 	"web":     {never: []string{"net/http"}},
-	textfile:  {never: []string{"net", "log", "log/slog"}},
+	textfile: {
+		outside: []string{"golang.org/x/text/encoding/unicode", "golang.org/x/text/transform"},
+		never:   []string{"net", "log", "log/slog"},
+	},
 	"api": {
 		inside:  []string{duration},
 		outside: []string{jsonv2},
@@ -165,7 +168,7 @@ var layers = map[string]layer{
 	},
 	ctl + "credentials": {inside: []string{"api", atomicfile, textfile}, never: []string{"log"}},
 	ctl + "inventory": {
-		inside:  []string{"api", "gate", ctl + "lazyregexp", duration, textfile},
+		inside:  []string{"api", "gate", ctl + "lazyregexp", duration},
 		outside: []string{"go.yaml.in/yaml/v4"},
 		never:   []string{"log"},
 	},

@@ -41,9 +41,9 @@ func ReadFile(path string) (*Keys, error) {
 	return keys, nil
 }
 
-// parseSaved parses a key file in any encoding. A file that is valid as it stands is not decoded: a
-// carriage return in a comment could uncover a key that members of version 0.1.0 do not see, and the
-// node would then sign with it.
+// parseSaved parses a key file as an editor may have saved it. A file that is valid as it stands is not
+// decoded: a carriage return in a comment would become a line end and uncover the key after it, and the
+// node could then sign with a key that the other members do not accept.
 func parseSaved(raw []byte) (*Keys, error) {
 	if keys, err := Parse(raw); err == nil {
 		return keys, nil
@@ -52,8 +52,7 @@ func parseSaved(raw []byte) (*Keys, error) {
 	if err != nil {
 		return nil, err
 	}
-	keys, err := Parse(text)
-	return keys, textfile.Explain("the file", text, err)
+	return Parse(text)
 }
 
 // isPrivate reports whether only the owner may read a file. The group of a file that

@@ -31,7 +31,7 @@ func TestAKeyFileMayHaveAnyEncoding(t *testing.T) {
 	}
 }
 
-// Members of version 0.1.0 read only the key a in these files.
+// Every release reads only the key a in these files.
 func TestAValidKeyFileKeepsItsMeaning(t *testing.T) {
 	a, b := string(testKeys(t, "a").Text()), string(testKeys(t, "b").Text())
 	for _, raw := range []string{
@@ -43,9 +43,13 @@ func TestAValidKeyFileKeepsItsMeaning(t *testing.T) {
 	}
 }
 
-func TestAHiddenCharacterInAKeyFileIsNamed(t *testing.T) {
-	_, err := readSaved(t, "#\n\u200b"+string(testKeys(t, "a").Text()))
-	wantError(t, err, nil, "line 2 of the file contains an invisible character")
+func TestAKeyInAnotherEncodingIsNotSkipped(t *testing.T) {
+	a, b := string(testKeys(t, "a").Text()), string(testKeys(t, "b").Text())
+	wide := func(text string) string { return string(textfiletest.Forms(text)["UTF-16LE BOM, LF"]) }
+	for _, raw := range []string{a + wide(b), wide(a) + b, wide(a) + b + "\n", strings.TrimPrefix(wide(a), "\xff\xfe")} {
+		_, err := readSaved(t, raw)
+		wantError(t, err, nil, "save the file as UTF-8")
+	}
 }
 
 func TestAJoinTokenMayBeginWithAByteOrderMark(t *testing.T) {

@@ -3,23 +3,24 @@ package textfile
 import (
 	"bufio"
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"regexp"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // maxFileBytes limits a file. The largest that people use is a bundle of all public CAs.
 const maxFileBytes = 4 << 20
 
-const (
-	byteOrderMark = "\ufeff"
-	saveAsUTF8    = "save the file as UTF-8"
-)
+const byteOrderMark = "\ufeff"
+
+// ErrNotText is wrapped by each error about the encoding of a text.
+var ErrNotText = errors.New("save the file as UTF-8")
 
 // ReadFile returns the decoded text of the file at path, which may be a pipe. Its errors name path.
 func ReadFile(path string) ([]byte, error) {
@@ -45,59 +46,48 @@ func ReadFile(path string) ([]byte, error) {
 // ReadLine returns the first line of r that is not blank, decoded and without the white space around
 // it, or "" if there is none. It does not wait for input after that line. The caller limits r.
 func ReadLine(r io.Reader) (string, error) {
-	var raw []byte
-	for input := bufio.NewReader(r); ; {
-		b, err := input.ReadByte()
-		atEOF := errors.Is(err, io.EOF)
-		if err != nil && !atEOF {
-			return "", err
+	lines := bufio.NewScanner(transform.NewReader(r, unicode.BOMOverride(transform.Nop)))
+	for lines.Scan() {
+		line := bytes.TrimSpace(normalize(lines.Bytes()))
+		if bytes.ContainsAny(line, "\x00\ufffd") {
+			return "", fmt.Errorf("the line is not valid text: %w", ErrNotText)
 		}
-		if !atEOF {
-			raw = append(raw, b)
-			// In little-endian text, zeros follow the byte of a line feed.
-			if !bytes.HasSuffix(bytes.TrimRight(raw, "\x00"), []byte("\n")) || len(raw)%detect(raw).width != 0 {
-				continue
-			}
-		}
-		text, err := Decode(raw)
-		if text = bytes.TrimSpace(text); err != nil || len(text) > 0 || atEOF {
-			return string(text), err
+		if len(line) > 0 {
+			return string(line), nil
 		}
 	}
+	return "", lines.Err()
 }
 
 // Decode returns raw as UTF-8 in which a line feed ends each line but perhaps the last. It drops a
-// byte order mark at the beginning of any line, because people join files with cat. The result may
-// share memory with raw.
+// byte order mark at the beginning of any line, because people join files with cat.
 //
-// Decode returns an error that names the line if UTF-16 or UTF-32 is broken. It leaves invalid UTF-8
-// as it is, because such bytes do no harm in a comment or between two certificates.
+// raw must be UTF-8, or UTF-16 with a byte order mark. Otherwise the error wraps ErrNotText.
 func Decode(raw []byte) ([]byte, error) {
-	e := detect(raw)
-	if e.width == 1 {
-		return normalize(raw), nil
+	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), raw)
+	if err != nil {
+		return nil, err
 	}
-	var text []byte
-	for len(raw) > 0 {
-		if bytes.HasSuffix(text, []byte("\n")) && asciiLine.Match(raw) {
-			return nil, fmt.Errorf("line %d is UTF-8, but the lines before it are UTF-%d: %s",
-				nextLine(text), 8*e.width, saveAsUTF8)
+	text = normalize(text)
+
+	// BOMOverride refuses nothing. UTF-32, and UTF-16 without a byte order mark, come out with zero bytes.
+	forbidden := "\x00"
+	if !utf8.Valid(raw) {
+		forbidden += "\ufffd" // stands for broken UTF-16, and also matches invalid UTF-8
+		if appendedLine.Match(raw) {
+			return nil, fmt.Errorf("the text mixes UTF-16 and UTF-8: %w", ErrNotText)
 		}
-		r, size := e.decodeRune(raw)
-		if size == 0 {
-			return nil, fmt.Errorf("line %d is cut off, or is not UTF-%d as the beginning is: %s",
-				nextLine(text), 8*e.width, saveAsUTF8)
-		}
-		text, raw = utf8.AppendRune(text, r), raw[size:]
 	}
-	return normalize(text), nil
+	if at := bytes.IndexAny(text, forbidden); at >= 0 {
+		line := bytes.Count(text[:at], []byte("\n")) + 1
+		return nil, fmt.Errorf("line %d is not valid text: %w", line, ErrNotText)
+	}
+	return text, nil
 }
 
-// asciiLine matches a line that a shell has appended. In UTF-16, each ASCII character has a zero byte.
-var asciiLine = regexp.MustCompile(`^[\t\r\n -~]{8,}\n`)
-
-// nextLine returns the number of the line in which the character after text stands.
-func nextLine(text []byte) int { return bytes.Count(normalize(text), []byte("\n")) + 1 }
+// appendedLine matches a line of ASCII that a shell has appended to UTF-16. It would decode to valid but
+// meaningless characters, and a certificate or a row of an inventory would silently be lost.
+var appendedLine = regexp.MustCompile(`(\n\x00|\x00\n)[\t\r\n -~]{8,}\n`)
 
 func normalize(text []byte) []byte {
 	for _, change := range [][2]string{{"\r\n", "\n"}, {"\r", "\n"}, {"\n" + byteOrderMark, "\n"}} {
@@ -106,45 +96,4 @@ func normalize(text []byte) []byte {
 		}
 	}
 	return bytes.TrimLeft(text, byteOrderMark)
-}
-
-// An encoding is UTF-8, UTF-16 or UTF-32.
-type encoding struct {
-	// width is the size of a code unit in bytes.
-	width int
-	order binary.ByteOrder
-}
-
-// detect returns the encoding in which raw begins with a byte order mark or with a character of
-// Latin-1, as YAML 1.2 does (section 5.2).
-func detect(raw []byte) encoding {
-	for _, e := range []encoding{
-		{4, binary.LittleEndian}, {4, binary.BigEndian}, {2, binary.LittleEndian}, {2, binary.BigEndian},
-	} {
-		if r, _ := e.decodeRune(raw); r == '\ufeff' || r > 0 && r <= 0xff {
-			return e
-		}
-	}
-	return encoding{width: 1}
-}
-
-// decodeRune returns the first character of UTF-16 or UTF-32 and its size, or zeros if it is broken.
-func (e encoding) decodeRune(raw []byte) (r rune, size int) {
-	switch {
-	case len(raw) < e.width:
-		return 0, 0
-	case e.width == 4:
-		r, size = rune(e.order.Uint32(raw)), 4
-	default:
-		r, size = rune(e.order.Uint16(raw)), 2
-		if utf16.IsSurrogate(r) && len(raw) >= 4 {
-			if pair := utf16.DecodeRune(r, rune(e.order.Uint16(raw[2:]))); pair != utf8.RuneError {
-				r, size = pair, 4
-			}
-		}
-	}
-	if !utf8.ValidRune(r) {
-		return 0, 0
-	}
-	return r, size
 }

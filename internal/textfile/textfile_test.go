@@ -17,7 +17,7 @@ import (
 
 func TestEveryFormGivesTheSameText(t *testing.T) {
 	trailing := regexp.MustCompile(`(?m)[ \t]+$`)
-	for _, want := range []string{"a", "# Größe 上 🔒 \ufffd\n\nname: n1"} {
+	for _, want := range []string{"a", "# Größe 上 🔒\n\nname: n1"} {
 		for form, raw := range textfiletest.Forms(want + "\n") {
 			text, err := Decode(raw)
 			if got := strings.TrimRight(trailing.ReplaceAllString(string(text), ""), "\n"); got != want || err != nil {
@@ -29,10 +29,10 @@ func TestEveryFormGivesTheSameText(t *testing.T) {
 
 func TestDecode(t *testing.T) {
 	for raw, want := range map[string]string{
-		"":                         "",
-		"\xff\xfe":                 "",
-		"\ufeffa\r\n\ufeffb\r\n":   "a\nb\n",
-		"# Gr\xf6\xdfe\nkey\n\x00": "# Gr\xf6\xdfe\nkey\n\x00",
+		"":                       "",
+		"\xff\xfe":               "",
+		"\ufeffa\r\n\ufeffb\r\n": "a\nb\n",
+		"\ufeffa\ufffd":          "a\ufffd",
 	} {
 		if text, err := Decode([]byte(raw)); string(text) != want || err != nil {
 			t.Errorf("%q: %q, %v", raw, text, err)
@@ -40,26 +40,38 @@ func TestDecode(t *testing.T) {
 	}
 }
 
-func TestBrokenTextIsExplained(t *testing.T) {
-	for raw, want := range map[string]string{
-		"\xff\xfea\x00\n\x00b":              "line 2 is cut off, or is not UTF-16",
-		"\xff\xfea\x00\x00\xd8b\x00":        "line 1 is cut off, or is not UTF-16",
-		"\xff\xfe\x00\x00\x00\x00\x11\x00":  "line 1 is cut off, or is not UTF-32",
-		"\xff\xfea\x00\n\x00name: n12\n":    "line 2 is UTF-8, but the lines before it are UTF-16",
-		"name: n1\n\xff\xfea\x00\n\x00":     "line 2 of f contains zero bytes",
-		"a\r\nGr\xf6\xdfe\n":                "line 2 of f is neither UTF-8 nor UTF-16",
-		"a\n\x1a":                           "line 2 of f contains the control character U+001A",
-		"a\n“b”":                            "line 2 of f contains a curly quote (U+201C)",
-		"a\u00a0b":                          "line 1 of f contains a non-breaking space (U+00A0)",
-		"a\u200bb":                          "line 1 of f contains an invisible character (U+200B)",
-		"nothing special, not even Größe\n": "refused",
-	} {
-		text, err := Decode([]byte(raw))
-		if err == nil {
-			err = Explain("f", text, errors.New("refused"))
+// invalid has texts that no function may accept, with the beginning of Decode's error.
+var invalid = []struct{ name, raw, want string }{
+	{"Latin-1", "\r\nsecr\xe9t\n", "line 2"},
+	{"Latin-1 after a byte order mark", "\ufeffsecr\xe9t\n", "line 1"},
+	{"UTF-16LE without a byte order mark", "a\x00\n\x00", "line 1"},
+	{"UTF-16BE without a byte order mark", "\x00a\x00\n", "line 1"},
+	{"UTF-16 that is cut off", "\xff\xfe\n\x00b", "line 2"},
+	{"UTF-16 with half of a pair", "\xff\xfea\x00\x00\xd8b\x00", "line 1"},
+	{"UTF-16 after UTF-8", "\n\n\xff\xfea\x00\n\x00", "line 3"},
+	{"UTF-32LE", "\xff\xfe\x00\x00a\x00\x00\x00", "line 1"},
+	{"UTF-32BE", "\x00\x00\xfe\xff\x00\x00\x00a", "line 1"},
+	{"UTF-32 without a byte order mark", "a\x00\x00\x00", "line 1"},
+}
+
+func TestInvalidTextIsRefused(t *testing.T) {
+	for _, c := range invalid {
+		_, err := Decode([]byte(c.raw))
+		if want := c.want + " is not valid text: save the file as UTF-8"; fmt.Sprint(err) != want {
+			t.Errorf("%s: %v, want %q", c.name, err, want)
 		}
-		if !strings.Contains(err.Error(), want) || want == "refused" && err.Error() != want {
-			t.Errorf("%q: %v, want %q", raw, err, want)
+		if line, err := ReadLine(strings.NewReader(c.raw)); !errors.Is(err, ErrNotText) {
+			t.Errorf("%s: ReadLine returns %q, %v", c.name, line, err)
+		}
+	}
+}
+
+func TestUTF8ThatWasAppendedToUTF16IsRefused(t *testing.T) {
+	for _, wide := range []string{"\xff\xfea\x00\n\x00", "\xfe\xff\x00a\x00\n"} {
+		for _, appended := range []string{"name: n1\n", "name: n12\n"} {
+			if text, err := Decode([]byte(wide + appended)); !errors.Is(err, ErrNotText) {
+				t.Errorf("%q: %q, %v", wide+appended, text, err)
+			}
 		}
 	}
 }

@@ -69,8 +69,8 @@ func ReadToken(file string) (string, error) {
 	case strings.ContainsAny(token, "\r\n"):
 		return "", fmt.Errorf("token file: %s has %d lines; it must contain the token and nothing else", file, len(strings.FieldsFunc(token, isLineEnd)))
 	case strings.ContainsFunc(token, isForbidden):
-		return "", textfile.Explain(file, raw, fmt.Errorf("token file: %s contains a space or a character that no "+
-			"token has; it must contain the token and nothing else, without \"Bearer\"", file))
+		return "", fmt.Errorf("token file: %s contains a space or a character that no "+
+			"token has; it must contain the token and nothing else, without \"Bearer\"", file)
 	}
 	return token, nil
 }

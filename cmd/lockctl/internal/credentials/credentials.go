@@ -29,6 +29,9 @@ func Read(source string) (*api.Credentials, error) {
 		return parse([]byte(text))
 	}
 	text, err := textfile.ReadFile(source)
+	if errors.Is(err, textfile.ErrNotText) {
+		return nil, fmt.Errorf("cannot read the credentials: %w", err)
+	}
 	if err != nil {
 		return nil, errUnreadable // source may be damaged content
 	}

@@ -1,14 +1,10 @@
 package inventory
 
 import (
-	"errors"
-	"fmt"
 	"path/filepath"
 	"strings"
-	"unicode/utf8"
 
 	"lockd/cmd/lockctl/internal/lazyregexp"
-	"lockd/internal/textfile"
 )
 
 // yamlStart matches a text whose first line, after comments, looks like YAML or JSON.
@@ -17,9 +13,9 @@ var yamlStart = lazyregexp.New(`^(\s*#.*\n)*\s*(---|- |\{|\[\s*[{"]|[^\s,;|#]+:\
 // entries reads text in the format of the file's extension. The content decides only if the extension is unknown,
 // or cannot be right.
 func (p *parser) entries(text string) ([]entry, error) {
-	text, err := plainText(text)
-	if err != nil || strings.TrimSpace(text) == "" {
-		return nil, err
+	text = withoutFences(text)
+	if strings.TrimSpace(text) == "" {
+		return nil, nil
 	}
 	documents, yamlErr := decodeYAML(text)
 	head, tableErr := p.findHeader(text)
@@ -42,29 +38,22 @@ func (p *parser) entries(text string) ([]entry, error) {
 	}
 	switch {
 	case isYAML && yamlErr != nil:
-		return nil, textfile.Explain(p.File, []byte(text), yamlErr)
+		return nil, yamlErr
 	case isYAML:
-		entries, err := p.readYAML(documents)
-		return entries, textfile.Explain(p.File, []byte(text), err)
+		return p.readYAML(documents)
 	case tableErr != nil:
 		return nil, tableErr
 	}
 	return p.readTable(text, head)
 }
 
-// plainText checks the encoding, and empties the fences of a block that was copied from Markdown.
-func plainText(text string) (string, error) {
-	if strings.HasPrefix(text, "PK\x03\x04") || strings.HasPrefix(text, "\xd0\xcf\x11\xe0") {
-		return "", errors.New("it is a workbook or an archive; save the sheet as CSV in UTF-8")
-	}
+// withoutFences empties the fences of a block that was copied from Markdown.
+func withoutFences(text string) string {
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
-		if !utf8.ValidString(line) {
-			return "", fmt.Errorf("line %d is not UTF-8; save the file as UTF-8", i+1)
-		}
 		if strings.HasPrefix(line, "```") {
 			lines[i] = ""
 		}
 	}
-	return strings.Join(lines, "\n"), nil
+	return strings.Join(lines, "\n")
 }

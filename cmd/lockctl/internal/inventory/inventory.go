@@ -62,7 +62,8 @@ func (p *parser) warn(line int, format string, args ...any) {
 	p.warnings = append(p.warnings, Warning{line, fmt.Sprintf(format, args...)})
 }
 
-// Parse returns the labels of each reference in a text. The warnings are sorted by line, and may explain an error.
+// Parse returns the labels of each reference in a UTF-8 text. The warnings are sorted by line, and may explain an
+// error.
 func Parse(text []byte, options Options) (map[string]api.Labels, []Warning, error) {
 	p := &parser{Options: options}
 	resources, err := p.resources(string(text))

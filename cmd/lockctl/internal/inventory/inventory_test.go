@@ -33,7 +33,6 @@ func TestAWrongFileIsRefusedWithItsLine(t *testing.T) {
 		"title\nref,os\nlab/a,x,y\n":       `line 3: "y" is in a column without a heading`,
 		"ref,os,OS\nlab/a,x,y\n":           "line 2: the label os appears twice",
 		"ref,os\nlab/a,\"x\nlab/b,y\n":     "line 2",
-		"ref,os\nlab/a,caf\xe9\n":          "line 2 is not UTF-8",
 		"lab/a: {os: x}\nlab/a: {os: y}\n": "line 2",
 		"lab/a: android\n":                 "line 1: write the labels as KEY: VALUE",
 	} {

@@ -77,6 +77,13 @@ func TestAMistakeGetsItsLineAndItsCause(t *testing.T) {
 	}
 }
 
+func TestAFileThatIsNotUTF8IsRefused(t *testing.T) {
+	const want = "lockd.yaml: line 2 is not valid text: save the file as UTF-8"
+	if _, err := parse(t, "name: n1\n# Gr\xf6\xdfe\n", nil); !strings.HasSuffix(fmt.Sprint(err), want) {
+		t.Errorf("%v, want %q", err, want)
+	}
+}
+
 func TestAMessageDoesNotRepeatASecretFile(t *testing.T) {
 	for _, file := range []string{
 		"lockd_key_6b0dfedd.secret\n", "secret\n", "\tsecret\n", "- secret: [\n", "*secret\n", "!!null secret\n",

@@ -6,7 +6,7 @@ import (
 	"lockd/internal/textfile"
 )
 
-// readKeyPair is tls.LoadX509KeyPair for files in any encoding.
+// readKeyPair is tls.LoadX509KeyPair for files that package textfile decodes.
 func readKeyPair(certFile, keyFile string) (tls.Certificate, error) {
 	cert, err := textfile.ReadFile(certFile)
 	if err != nil {
@@ -16,6 +16,5 @@ func readKeyPair(certFile, keyFile string) (tls.Certificate, error) {
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	pair, err := tls.X509KeyPair(cert, key)
-	return pair, textfile.Explain(keyFile, key, textfile.Explain(certFile, cert, err))
+	return tls.X509KeyPair(cert, key)
 }

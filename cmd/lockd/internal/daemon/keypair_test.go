@@ -19,7 +19,6 @@ func TestACertificateAndItsKeyMayHaveAnyEncoding(t *testing.T) {
 		t.Fatal(err)
 	}
 	certs, keys := textfiletest.Forms(string(cert)), textfiletest.Forms(string(key))
-	certs["Latin-1"], keys["Latin-1"] = append([]byte("friendlyName: M\xfcller\n"), cert...), key
 	for form := range certs {
 		err := errors.Join(os.WriteFile(certFile, certs[form], 0o600), os.WriteFile(keyFile, keys[form], 0o600))
 		if err != nil {
