@@ -16,7 +16,7 @@ func (a *app) auditVerify() *cli.Command {
 	return &cli.Command{
 		Name: "verify", Usage: "compare the audit logs of several nodes", ArgsUsage: "FILE...",
 		Description: `It names each line that was changed, removed or added; the exit code is then 1. A FILE may be one
-part of a rotated log, also as .gz or .bz2. The cluster is not asked.
+part of a rotated log, also as .gz. The cluster is not asked.
 
   sudo lockctl audit verify n1.jsonl n2.jsonl n3.jsonl`,
 		Flags: []cli.Flag{

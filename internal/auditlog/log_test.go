@@ -223,43 +223,55 @@ func TestLinesStayInARenamedFileWhileNoNewOneCanBeOpened(t *testing.T) {
 
 func TestVerifyCallsNoIntactFileChanged(t *testing.T) {
 	const text = "{\"seq\":1}\n{\"seq\":2}\n"
-	gzipped := func(content string, times int) string {
-		for range times {
-			var zipped strings.Builder
-			w := gzip.NewWriter(&zipped)
-			_, err := w.Write([]byte(content))
-			must(t, errors.Join(err, w.Close()))
-			content = zipped.String()
-		}
-		return content
+	gzipped := func(content string) string {
+		var zipped strings.Builder
+		w := gzip.NewWriter(&zipped)
+		_, err := w.Write([]byte(content))
+		must(t, errors.Join(err, w.Close()))
+		return zipped.String()
 	}
-	zipped := gzipped(text, 1)
+	zipped, notText := gzipped(text), errNotText.Error()
 	var archive strings.Builder
 	w := tar.NewWriter(&archive)
 	must(t, w.WriteHeader(&tar.Header{Name: "audit.jsonl", Size: int64(len(text))}))
 	_, err := w.Write([]byte(text))
 	must(t, errors.Join(err, w.Close()))
 	for _, c := range []struct{ name, content, want string }{
-		{"gzip", zipped, "2 compared"},
-		{"rotated twice", gzipped(text, 2), "2 compared"},
-		{"too many layers", gzipped(text, maxLayers+1), "b: the file is compressed more than 4 times"},
+		{"gzip.gz", zipped, "2 compared"},
+		{"joined with cat.gz", gzipped(text[:10]) + gzipped(text[10:]), "2 compared"},
+		{"gzip under another name", zipped, notText},
+		{"compressed twice.gz", gzipped(zipped), notText},
+		{"not compressed.gz", text, "the file is not gzip: gzip: invalid header"},
 		{"saved on Windows", "\ufeff" + strings.ReplaceAll(text, "\n", "\r\n"), "2 compared"},
-		{"UTF-16", "\xff\xfe{\x00", "b: the file is in UTF-16; pass it as <(iconv -f UTF-16 -t UTF-8 FILE)"},
-		{"tar.gz", gzipped(archive.String(), 1), "b: the file is a tar archive; unpack it"},
+		{"UTF-16", "\xff\xfe{\x00", notText},
+		{"UTF-16LE without a byte order mark", "{\x00\"\x00", notText},
+		{"UTF-16BE without a byte order mark", "\x00{\x00\"", notText},
+		{"archive.tar.gz", gzipped(archive.String()), notText},
+		{"xz", "\xfd7zXZ\x00", notText},
 		{"bzip2", "\x42\x5a\x68\x39\x31\x41\x59\x26\x53\x59\xce\xe7\xd5\xac\x00\x00\x08\x59\x80\x00\x10\x10\x00\x30" +
 			"\x10\x02\x00\x28\x0a\x20\x00\x21\x2a\x06\x6a\x7e\xa1\x00\x30\x48\x24\x28\x44\xe1\x05\xc1\x77\x24" +
-			"\x53\x85\x09\x0c\xee\x7d\x5a\xc0", "2 compared"},
-		{"copied during a write", text + `{"se`, "2 compared b:3: the file stops in the middle of this line"},
-		{"half of a gzip", zipped[:len(zipped)-6], "unexpected EOF"},
-		{"zstd", "\x28\xb5\x2f\xfd\x04", "b: the file is compressed with zstd; pass it as <(zstdcat FILE)"},
+			"\x53\x85\x09\x0c\xee\x7d\x5a\xc0", notText},
+		{"copied early", text + `{"se`, "2 compared copied early:3: the file stops in the middle of this line"},
+		{"half.gz", zipped[:len(zipped)-6], "unexpected EOF"},
+		{"zstd", "\x28\xb5\x2f\xfd\x04", notText},
 	} {
-		report, err := Verify([]File{{"a", strings.NewReader(text)}, {"b", strings.NewReader(c.content)}})
+		report, err := Verify([]File{{"a", strings.NewReader(text)}, {c.name, strings.NewReader(c.content)}})
 		got := fmt.Sprint(err)
 		if err == nil {
 			got = strings.Join(slices.Concat([]string{fmt.Sprint(report.Compared, " compared")}, report.Ends), " ")
 		}
 		if !strings.HasSuffix(got, c.want) || err == nil && len(report.Faults) > 0 {
 			t.Errorf("%s: %q, want %q; %+v", c.name, got, c.want, report)
+		}
+	}
+}
+
+func TestVerifyReadsALogWithZerosToItsEnd(t *testing.T) {
+	const first, second = "{\"seq\":1}\n", "{\"seq\":2}\n"
+	for _, content := range []string{"\x00\x00\x00}\n" + first + second, first + "\x00\x00\x00}\n" + second} {
+		report, err := Verify([]File{{"a", strings.NewReader(content)}})
+		if err != nil || report.Changes != 2 || len(report.Faults) != 1 {
+			t.Errorf("%q: %+v, %v", content, report, err)
 		}
 	}
 }

@@ -13,8 +13,8 @@ const (
 	maxBehind = 131_072
 	// maxLineBytes bounds a line. The longest has the rules of a user.
 	maxLineBytes = 256 << 10
-	// maxLayers bounds how often a file may have been compressed.
-	maxLayers = 4
+	// headBytes is how much of a file decides whether it is text.
+	headBytes = 512
 	// syncInterval is how often the file is synced, and how often a failed write is tried again.
 	syncInterval = time.Second
 	// stalledAfter is how long a write may hang before Log.Err reports it.

@@ -5,15 +5,8 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
-	"io"
 	"slices"
 )
-
-// File is one audit log, or one part of a rotated one. It may be compressed with gzip or bzip2.
-type File struct {
-	Name   string
-	Reader io.Reader
-}
 
 // Report is what Verify has found. Each list has at most maxFindings sentences.
 type Report struct {
@@ -93,7 +86,7 @@ func (c *cursor) scanLine(data []byte, atEOF bool) (advance int, line []byte, er
 func Verify(files []File) (*Report, error) {
 	report, cursors := new(Report), make([]*cursor, len(files))
 	for i, f := range files {
-		text, err := decompress(f.Reader)
+		text, err := f.text()
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", f.Name, err)
 		}
