@@ -12,7 +12,6 @@ import (
 // otherwise undo the rollback.
 //
 // n is from 1 to api.MaxBuildNumber. The call must lock one reference exclusively, without Tree, Limit, Any and Where.
-// It needs level 5. An older cluster refuses it with ErrInvalidRequest.
 func BuildNumber(n uint64) Option {
 	return func(r *lockRequest) { r.attributes.BuildNumber, r.hasBuildNumber = n, true }
 }

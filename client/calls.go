@@ -276,8 +276,7 @@ func (c *Client) breakHold(
 	return broken, err
 }
 
-// Promote puts a waiting request ahead of all ordinary ones, for an operator. A cluster below level 3 answers
-// ErrInvalidRequest, and a node of version 0.2.0 or older ErrNotFound.
+// Promote puts a waiting request ahead of all ordinary ones, for an operator.
 func (c *Client) Promote(ctx context.Context, r api.Promote) (*api.PromotedAnswer, error) {
 	return post[api.PromotedAnswer](ctx, c, "/v1/promote", r, true, 0)
 }
@@ -311,8 +310,7 @@ func (c *Client) Breaks(ctx context.Context, p Page, opts ...ReadOption) (*api.B
 }
 
 // LossList reads the recent expiries and breaks, the newest first. If search is not empty, it must be in
-// the name, run id, user, program, host or a reason; case does not matter. Nodes of version 0.1.0
-// answer ErrNotFound.
+// the name, run id, user, program, host or a reason; case does not matter.
 func (c *Client) LossList(ctx context.Context, search string, p Page, opts ...ReadOption) (*api.LossList, error) {
 	return getAll(ctx, c, "/v1/losses", p, opts, func(all, page *api.LossList) (int, string) {
 		all.Losses, all.Next = append(all.Losses, page.Losses...), page.Next

@@ -31,10 +31,8 @@ type Client struct {
 	runs      atomic.Uint64
 	// quietUntil, on the clock now, is when the client may log again that no node serves.
 	quietUntil atomic.Int64
-	// oldWaitsUntil, on that clock, is when it may ask for more than maxOldWait again.
-	oldWaitsUntil atomic.Int64
-	// warnedOfMode and warnedOfLevel say that the client has logged why it ignores a limit.
-	warnedOfMode, warnedOfLevel atomic.Bool
+	// warnedOfMode says that the client has logged that it ignores a limit which contradicts the mode.
+	warnedOfMode atomic.Bool
 	// mayBypassTest says that the addresses come from the environment or are the defaults, and that the client has
 	// not yet warned of using them during a test.
 	mayBypassTest atomic.Bool

@@ -19,7 +19,7 @@ import (
 // If cause is context.Canceled, or ctx was cancelled, the failure does not count among a resource's failures in a
 // row. An exceeded deadline does.
 //
-// If other guards share the hold, the last one decides. A cluster below level 3 only releases the lock.
+// If other guards share the hold, the last one decides.
 func (g *Guard) Fail(ctx context.Context, cause error) error {
 	if cause == nil {
 		return g.Release(ctx)
@@ -47,8 +47,6 @@ func failureOf(ctx context.Context, cause error) (failed api.Failed) {
 //	defer guard.Abandon(cleanup)
 //	err = work(ctx)
 //	return errors.Join(err, guard.Fail(cleanup, err))
-//
-// A cluster below level 4 only releases the lock.
 func (g *Guard) Abandon(ctx context.Context) error { return g.release(ctx, unfinished) }
 
 // unfinished is the outcome of a hold until a guard reports another.
@@ -93,8 +91,8 @@ func (g *guardState) canSucceed() bool {
 	return len(g.slots) > 0 || slices.ContainsFunc(g.needs, func(need strength) bool { return need.exclusive })
 }
 
-// isPlainRetry reports whether the guard follows a failure of its own run, without UntilSuccess. Programs written
-// for version 0.3.0 rely on its Release to lift that failure, whatever the context.
+// isPlainRetry reports whether the guard follows a failure of its own run, without UntilSuccess. Its Release
+// then reports a success even if the context is done, and so lifts the run's kept hold.
 func (g *guardState) isPlainRetry() bool {
 	hasFailed := g.previousFailure != nil && g.previousFailure.RunID == g.run
 	hasCrashed := g.previous != nil && g.previous.RunID == g.run

@@ -12,7 +12,7 @@ import (
 // lock there go on; Work lists them. The freeze belongs to no session, and outlasts the client. Without r.ID, each
 // call adds a freeze, and the answer contains its id.
 //
-// Freeze and Unfreeze need the rule break, and level 4.
+// Freeze and Unfreeze need the rule break.
 func (c *Client) Freeze(ctx context.Context, r api.FreezeSet) (*api.FreezeAnswer, error) {
 	if r.ID == "" { // so that a repeat adds no second freeze
 		r.ID = strings.ToLower(rand.Text()[:8])

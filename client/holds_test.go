@@ -57,7 +57,7 @@ func TestTheServerEndsALimitedWait(t *testing.T) {
 }
 
 func TestAnAbandonedAcquireOfANamedRunIsReleasedIfItWasGranted(t *testing.T) {
-	for _, withdrawal := range []api.Code{"", api.CodeInvalidRequest} { // at level 2 and at level 1
+	for _, withdrawal := range []api.Code{"", api.CodeInvalidRequest} { // even if the withdrawal is refused
 		inBubble(t, func(t *testing.T, f *fake, c *Client, _ *bubbleClock) {
 			ctx, cancel := context.WithCancel(t.Context())
 			f.react(func(r *request) reaction {

@@ -37,7 +37,7 @@ func (c *Client) Addrs() []string {
 	return urls
 }
 
-// Voters reads where clients reach the members that vote. Version 0.1.0 does not know this call.
+// Voters reads where clients reach the members that vote.
 func (c *Client) Voters(ctx context.Context) (*api.Voters, error) {
 	return get[api.Voters](ctx, c, "/v1/voters", nil)
 }

@@ -30,10 +30,8 @@ const (
 
 	// lockPoll is how long a node may hold back its answer to a waiting request.
 	lockPoll = 10 * time.Second
-	// maxWait is the longest wait that the server accepts, and maxOldWait the longest below level 5.
-	maxWait, maxOldWait = 366 * 24 * time.Hour, 24 * time.Hour
-	// oldWaitsFor is how long the client keeps to maxOldWait after a refusal.
-	oldWaitsFor = time.Minute
+	// maxWait is the longest wait that the server accepts.
+	maxWait = 366 * 24 * time.Hour
 	// noToken is the highest valid fencing token, which no hold has.
 	noToken = 1<<53 - 1
 	// overdueTime is how long after the end of its wait a request may stay queued before the client withdraws it.

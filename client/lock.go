@@ -20,7 +20,7 @@ import (
 // Lock waits until ctx is done, unless Wait or NoWait limit the waiting. When it fails,
 // nothing stays locked or queued: the client releases in the background what the
 // cluster may have granted. A call that waits loses its place in the queue when its
-// session ends, and after 366 days (24 hours in a cluster below level 5); it then queues again.
+// session ends, and after 366 days; it then queues again.
 //
 // The error wraps the one of ctx, an *Error such as ErrOccupied or ErrDeadlock,
 // ErrUnavailable or ErrClosed. A wrong option is an ErrInvalidRequest. If an operator takes
@@ -83,7 +83,6 @@ func (c *Client) acquire(ctx context.Context, r *lockRequest) (*Guard, error) {
 		r.overdue = time.Now().Add(r.wait + overdueTime)
 	}
 	guard, err := c.acquireUntilDecided(limited, r)
-	c.warnOfRefusedLimit(r, err)
 	if err == nil {
 		return guard, nil
 	}
@@ -105,18 +104,15 @@ func (c *Client) acquireUntilDecided(ctx context.Context, r *lockRequest) (*Guar
 	began := time.Now()
 	for attempts := 1; ; attempts++ {
 		r.reserve = attempts == 1 && !r.latest // a reservation can fail, and then the call must start again
-		wanted := r.remainingWait(ctx, began)
-		wait := c.acceptedWait(wanted)
+		wait := r.remainingWait(ctx, began)
 		guard, err := c.acquireInSession(ctx, r, wait)
 		switch {
 		case err == nil:
 			return guard, nil
 		case c.ctx.Err() != nil:
 			err = ErrClosed
-		case r.dropRefusedOuter(err), r.dropRefusedLimit(err), c.dropRefusedWait(wait, err):
-			err = nil
 		case errors.Is(err, ErrRemoved): // even if its session has ended meanwhile
-		case r.canRepeat(err, wait < wanted):
+		case r.canRepeat(err):
 			if errors.Is(err, ErrOccupied) {
 				c.warn("lockd: the request has reached the cluster's longest wait, and moves to the end of the queue",
 					"names", r.String(), "wait", wait)
@@ -142,8 +138,8 @@ func (r *lockRequest) remainingWait(ctx context.Context, began time.Time) time.D
 }
 
 // canRepeat reports whether an acquire that failed with err can start again: because its
-// session ended, or because it has reached a limit that the caller did not set. isCut says that its wait was shortened.
-func (r *lockRequest) canRepeat(err error, isCut bool) bool {
+// session ended, or because it has reached a limit that the caller did not set.
+func (r *lockRequest) canRepeat(err error) bool {
 	if r.latest {
 		return false // it would supersede newer requests
 	}
@@ -154,8 +150,8 @@ func (r *lockRequest) canRepeat(err error, isCut bool) bool {
 		return true // it then takes effect after the other call
 	}
 	e, ok := errors.AsType[*Error](err)
-	wantsMore := isCut || !r.waitLimited
-	return ok && wantsMore && e.Problem.Code == api.CodeOccupied && e.Problem.WaitedMS != nil && !e.Problem.Withdrawn
+	hasTimedOut := ok && e.Problem.Code == api.CodeOccupied && e.Problem.WaitedMS != nil && !e.Problem.Withdrawn
+	return hasTimedOut && !r.waitLimited
 }
 
 // acquireOnce acquires in the current session.
@@ -311,7 +307,7 @@ func (s *session) sendAcquireOnce(ctx context.Context, r *lockRequest, wait time
 				Wait: api.Duration(wait), Poll: new(api.Duration(q.poll())), Reason: r.reason, Once: once,
 				Latest: r.latest && wait > 0, MinHold: api.Duration(r.minHold),
 				First: r.attributes.First, KeepOnFailure: r.attributes.KeepOnFailure, Open: s.opening.Load(),
-				OuterRunID: r.outer, UntilSuccess: r.attributes.UntilSuccess,
+				OuterRunID: r.attributes.OuterRunID, UntilSuccess: r.attributes.UntilSuccess,
 			}
 		})
 		if err != nil {
@@ -327,7 +323,6 @@ func (s *session) sendAcquireOnce(ctx context.Context, r *lockRequest, wait time
 			Wait: api.Duration(wait), Poll: new(api.Duration(q.poll())), Reason: r.reason, Once: once,
 			Latest: r.latest && wait > 0, MinHold: api.Duration(r.minHold), Open: s.opening.Load(),
 		}
-		ask.OuterRunID = r.outer
 		return new(ask.Selecting(r.where))
 	})
 	if err != nil {

@@ -52,39 +52,33 @@ func Reason(text string) Option { return func(r *lockRequest) { r.reason = text 
 // Limit lets n runs hold the lock while this one does, as far as they allow it, too. n is 1 to 10 000.
 // Guard.Slot tells the holders apart. A run that holds the lock with a higher limit gets ErrLimitMismatch.
 //
-// A reference is locked in shared mode, or with n = 1 exclusively, which may be an upgrade. The client
-// locks references without the limit, and logs a warning once, in two cases: the cluster has not finished
-// its upgrade from 0.1.0, or the call names a mode that contradicts n. The lock is then exclusive, unless
-// the call asks for a shared one.
+// A reference is locked in shared mode, or with n = 1 exclusively, which may be an upgrade. If the call
+// names a mode that contradicts n, the client locks in that mode without the limit, and logs a warning once.
 func Limit(n uint32) Option { return func(r *lockRequest) { r.limit, r.hasLimit = n, true } }
 
 // Any makes the references of LockAll a pool: the call locks n of them, whichever are free first.
 // Guard.Refs returns those. n is from 1 to the number of different references. The cluster prefers
 // references that the run already holds, so calls that share a run get the same ones.
-//
-// A cluster that has not finished its upgrade from 0.1.0 refuses it with ErrInvalidRequest.
 func Any(n uint32) Option { return func(r *lockRequest) { r.attributes.Any, r.isPool = n, true } }
 
 // First puts the call ahead of all ordinary ones in the queue, behind earlier calls with First. It ends no
 // hold. It needs Reason, and the rule break.
-//
-// First, Through and KeepOnFailure need level 3. An older cluster refuses them with ErrInvalidRequest.
 func First() Option { return func(r *lockRequest) { r.attributes.First = true } }
 
 // Through lets the call pass what stops work on exactly ref: its freezes, tree locks and kept holds, and the user's
 // bookings. All of them stay, so other calls stay out. It needs Reason, and the rule break except for the user's own
-// tree locks and bookings. Below level 4 it passes only tree locks.
+// tree locks and bookings.
 func Through(ref string) Option { return func(r *lockRequest) { r.attributes.Through = ref } }
 
-// AlsoThrough adds references to that of Through, as when both prod and prod/db are frozen. It needs level 4.
+// AlsoThrough adds references to that of Through, as when both prod and prod/db are frozen.
 func AlsoThrough(refs ...string) Option {
 	return func(r *lockRequest) { r.alsoThrough = append(r.alsoThrough, refs...) }
 }
 
 // NestedIn says that the call does a part of the work of another run of the same user, such as Guard.Run. So that
 // this run can finish, the call passes the freezes that it would pass, and goes ahead of the calls that wait for its
-// locks. A cluster below level 4 serves the call as if it were not nested.
-func NestedIn(run string) Option { return func(r *lockRequest) { r.outer = run } }
+// locks.
+func NestedIn(run string) Option { return func(r *lockRequest) { r.attributes.OuterRunID = run } }
 
 // KeepOnFailure keeps the lock for d after Guard.Fail, or after its session has expired. A later call with the
 // same WithRun takes it over, and the user can release it sooner. d is from 1 s to 365 days.
@@ -106,7 +100,7 @@ func MinHold(d time.Duration) Option { return func(r *lockRequest) { r.minHold =
 // UntilSuccess applies MinHold only after a success, so that the next attempt runs after a failure, a cancellation
 // or a crash. The work may then run more than once. Guard.Abandon shows how to report its outcome.
 //
-// It needs MinHold and level 4. An older cluster refuses it with ErrInvalidRequest.
+// It needs MinHold.
 func UntilSuccess() Option { return func(r *lockRequest) { r.attributes.UntilSuccess = true } }
 
 // TTL uses a session with that TTL in place of Config.TTL. All locks of a client with
@@ -136,18 +130,14 @@ type lockRequest struct {
 	ttl     time.Duration
 	latest  bool
 	minHold time.Duration
-	// attributes are sent as they are. A key has only First, KeepOnFailure and UntilSuccess.
+	// attributes are sent as they are. A key has only First, KeepOnFailure, OuterRunID and UntilSuccess.
 	attributes api.Attributes
 	// alsoThrough goes into attributes once all options are known.
-	alsoThrough []string
-	// outer is that of NestedIn, until the cluster refuses it.
-	outer          string
+	alsoThrough    []string
 	isPool         bool
 	hasBuildNumber bool
 	// where is nil unless the call selects.
 	where []string
-	// limitRefused says that the cluster has refused the request with its limit, which is now zero.
-	limitRefused bool
 	// wait is used if waitLimited is set.
 	wait        time.Duration
 	waitLimited bool
@@ -202,6 +192,23 @@ func (r *lockRequest) validate(lockDelay time.Duration) error {
 		return invalid("the lock delay is %v; it must be from 0s to %v", lockDelay, maxLockDelay)
 	}
 	return r.validateBuildNumber()
+}
+
+// dropContradictedLimit removes the limit from a request that also names the opposite mode, such as
+// RLock with Limit(1). The cluster would refuse it.
+func (c *Client) dropContradictedLimit(r *lockRequest) {
+	opposite := api.Exclusive
+	if r.limit == 1 {
+		opposite = api.Shared
+	}
+	if r.limit == 0 || !slices.ContainsFunc(r.refs, func(ref Ref) bool { return ref.Mode == opposite }) {
+		return
+	}
+	if !c.warnedOfMode.Swap(true) {
+		c.warn("lockd: the limit is ignored, because the mode contradicts it; leave out one of them",
+			"names", r.String(), "limit", r.limit, "mode", opposite)
+	}
+	r.limit = 0
 }
 
 func (r *lockRequest) setRefs(refs []Ref) {

@@ -134,14 +134,6 @@ func (s *session) sendRelease(ctx context.Context, holds []*hold, failed api.Fai
 		}
 	}
 	err := s.undo(ctx, first.name.run, path, body)
-	if failed.Unfinished && isTooOldFor(err, "unfinished") {
-		failed.Unfinished = false
-		err = s.undo(ctx, first.name.run, path, body)
-	}
-	if failed.Failure != "" && isTooOldFor(err, "failure") {
-		failed = api.Failed{}
-		err = s.undo(ctx, first.name.run, path, body)
-	}
 	if closes && err == nil {
 		s.end(errIdle)
 	}
@@ -166,7 +158,7 @@ func (s *session) undo(ctx context.Context, run, path string, body func(api.Once
 // beginClosing reports whether the release of holds can close the session, too: it belongs to one call, and
 // these are all that were granted to it.
 func (s *session) beginClosing(holds []*hold) bool {
-	if s.key.call == nil || !s.wasReserved {
+	if s.key.call == nil {
 		return false
 	}
 	s.mu.Lock()
@@ -201,8 +193,7 @@ func (s *session) withdrawInBackground(n holdName) {
 	})
 }
 
-// withdraw takes the run's request for a reference out of the queue, if it is there. A cluster at
-// level 1 refuses that.
+// withdraw takes the run's request for a reference out of the queue, if it is there.
 func (s *session) withdraw(ctx context.Context, n holdName) error {
 	err := s.undo(ctx, n.run, "/v1/locks/release", func(once api.Once) any {
 		return api.LockRelease{Ref: n.name, RunID: n.run, Session: s.id, Withdraw: true, Once: once}

@@ -9,10 +9,10 @@ import (
 
 // Where makes the call lock one of the resources below its reference, or with Any several, whichever meet all
 // conditions and are free first. A condition is "LABEL=VALUE" or "LABEL!=VALUE". Without one, every resource will do.
-// From level 4, "LABEL~=WORD" matches one of the words of a value, which spaces or commas separate.
+// "LABEL~=WORD" matches one of the words of a value, which spaces or commas separate.
 // Guard.Refs and Guard.Labels say what was granted. If too few match, the call fails with ErrNoMatch.
 //
-// The call has a session of its own, so it takes the lock over from other guards of its run. It needs level 3.
+// The call has a session of its own, so it takes the lock over from other guards of its run.
 func Where(conditions ...string) Option {
 	return func(r *lockRequest) { r.where = append(append([]string{}, r.where...), conditions...) }
 }
@@ -29,7 +29,7 @@ func (g *Guard) Labels() api.Labels {
 // LabelsOf is Labels for one of Refs.
 func (g *Guard) LabelsOf(ref string) api.Labels { return g.state.labels[canonicalRef(ref)] }
 
-// ResourceSet adds a resource, or replaces all its labels. Like ResourceRemove, it needs the rule break and level 3.
+// ResourceSet adds a resource, or replaces all its labels. Like ResourceRemove, it needs the rule break.
 func (c *Client) ResourceSet(ctx context.Context, ref string, labels api.Labels) (*api.ResourceChanged, error) {
 	return post[api.ResourceChanged](ctx, c, "/v1/resources/set", api.ResourceSet{Ref: ref, Labels: labels}, true, 0)
 }

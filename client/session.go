@@ -44,8 +44,7 @@ type session struct {
 	// opening is what the acquires send to open a session that is only reserved. It is nil once the session is
 	// known to be open.
 	opening atomic.Pointer[api.SessionOpen]
-	// wasReserved says that the cluster has level 3, and closing that a release is closing the session.
-	wasReserved bool
+	// closing says that a release is closing the session.
 	closing     atomic.Bool
 	jobHasEnded atomic.Bool
 	// ctx ends with the session. Its cause says why.
@@ -98,9 +97,6 @@ func (c *Client) session(ctx context.Context, key sessionKey, reserve bool) (*se
 		return slot.session, nil
 	}
 	s, err := c.openSession(ctx, key.ttl, reserve)
-	if reserve && errors.Is(err, ErrInvalidRequest) { // the node is older than reservations
-		s, err = c.openSession(ctx, key.ttl, false)
-	}
 	for errors.Is(err, ErrSessionNotFound) { // it expired before its answer arrived
 		s, err = c.openSession(ctx, key.ttl, false)
 	}
@@ -144,7 +140,8 @@ func (c *Client) openSession(ctx context.Context, ttl time.Duration, reserve boo
 		pending: make(map[*pendingAcquire]struct{}), blocks: make(map[holdName]acquireBlock),
 	}
 	s.margin = c.config.margin(s.ttl)
-	if s.wasReserved, open.Reserve = opened.Reserved, false; opened.Reserved {
+	if opened.Reserved {
+		open.Reserve = false
 		s.opening.Store(&open)
 		r.sent = c.now() // its TTL begins later
 	} else if c.now()-r.sent >= s.ttl/3 {

@@ -21,7 +21,7 @@ type TimelineQuery struct {
 	Limit int
 }
 
-// Timeline reads one page of the long history of a name or a tree. It needs level 4.
+// Timeline reads one page of the long history of a name or a tree.
 func (c *Client) Timeline(ctx context.Context, q TimelineQuery, opts ...ReadOption) (*api.Timeline, error) {
 	params := []string{"key", q.Key, "ref", q.Ref, "after", q.After}
 	if q.Tree {

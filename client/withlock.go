@@ -116,15 +116,7 @@ func (g *guardState) releaseAfterClose(ctx context.Context, outcome api.Failed) 
 	if len(ask.Refs) == 0 {
 		return
 	}
-	send := func() error {
-		r, err := newPost("/v1/locks/release", &ask)
-		if err == nil {
-			_, err = g.s.c.doAfterClose(ctx, r)
-		}
-		return err
-	}
-	if err := send(); isTooOldFor(err, "unfinished") && ask.Failure != "" {
-		ask.Unfinished = false
-		_ = send()
+	if r, err := newPost("/v1/locks/release", &ask); err == nil {
+		_, _ = g.s.c.doAfterClose(ctx, r)
 	}
 }

@@ -98,31 +98,15 @@ func TestAGuardWithASlotEndsWhenItsRunGivesUpTheLimit(t *testing.T) {
 	release(t, upgrade)
 }
 
-func TestALimitThatCannotBeHonouredGivesTheLockOf010(t *testing.T) {
+func TestALimitThatContradictsTheModeIsIgnoredWithOneWarning(t *testing.T) {
 	var log bytes.Buffer
-	c := intercepting(t, &log, func(w http.ResponseWriter, body string, forward forwarder) {
-		if !strings.Contains(body, `"limit"`) {
-			forward(w)
-			return
-		}
-		w.Header().Set(api.HeaderNode, "old")
-		w.WriteHeader(http.StatusBadRequest)
-		refusal, _ := api.Marshal(api.NewProblem(api.CodeInvalidRequest, `field "limit" is unknown; leave it out`))
-		_, _ = w.Write(refusal)
-	})
-	ctx, refs, guard := within(t), poolOf(t, "ab"), must[*client.Guard](t)
-	exclusive := guard(c.Lock(ctx, refs[0].Ref, client.Limit(3)))
-	if _, err := c.TryLock(ctx, refs[0].Ref, client.Limit(3)); !errors.Is(err, client.ErrOccupied) {
-		t.Errorf("a second holder: %v", err)
-	}
-	release(t, exclusive)
-	_, err := c.LockAll(ctx, refs, client.Limit(3), client.Any(1))
-	if !errors.Is(err, client.ErrInvalidRequest) || !strings.Contains(err.Error(), "too old") {
-		t.Errorf("a pool: %v", err)
-	}
-	release(t, guard(c.RLock(ctx, refs[0].Ref, client.Limit(1))))
+	c := intercepting(t, &log, func(w http.ResponseWriter, _ string, forward forwarder) { forward(w) })
+	ctx, ref, guard := within(t), poolOf(t, "a")[0].Ref, must[*client.Guard](t)
+	first := guard(c.RLock(ctx, ref, client.Limit(1)))
+	release(t, guard(c.RLock(ctx, ref, client.Limit(1), client.NoWait())))
+	release(t, first)
 	closeNow(t, c) // it logs in the background
-	if text := log.String(); strings.Count(text, "upgrade finish") != 1 || strings.Count(text, "contradicts") != 1 {
+	if text := log.String(); strings.Count(text, "contradicts") != 1 {
 		t.Errorf("the log is\n%s", text)
 	}
 }

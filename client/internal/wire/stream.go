@@ -41,12 +41,9 @@ var errSilent = errors.New("the node does not respond")
 // errIdle says that a stream was closed because nothing used it.
 var errIdle = errors.New("idle")
 
-// votersPath is refused on the streams of older nodes.
-const votersPath = "/v1/voters"
-
 // fitsStream reports whether nodes take requests with that path over a stream.
 func fitsStream(path string) bool {
-	prefixes := []string{"/v1/keys", "/v1/locks", "/v1/sessions", "/v1/runs", "/v1/check", "/v1/can", votersPath}
+	prefixes := []string{"/v1/keys", "/v1/locks", "/v1/sessions", "/v1/runs", "/v1/check", "/v1/can", "/v1/voters"}
 	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(path, prefix) })
 }
 

@@ -19,7 +19,7 @@ import (
 const queuedPath = "/v1/keys/queued"
 
 // stalledNode answers all but POSTs over a stream, and everything by HTTP. It passes the path of
-// each POST of the stream to posts. Its stream does not know the voters, as at level 2.
+// each POST of the stream to posts.
 func stalledNode(t *testing.T, posts chan<- string) (*Transport, string) {
 	return streamNode(t, func(request api.StreamRequest) []api.StreamMessage {
 		status := http.StatusOK
@@ -29,8 +29,6 @@ func stalledNode(t *testing.T, posts chan<- string) (*Transport, string) {
 			return nil
 		case request.Cancel:
 			return nil
-		case request.Path == votersPath:
-			status = http.StatusNotFound
 		case request.Path == queuedPath:
 			status = http.StatusAccepted
 		}
@@ -153,14 +151,6 @@ func TestAKeepaliveOvertakesTheCommandsOfACongestedStream(t *testing.T) {
 	case <-posts:
 	case <-ctx.Done():
 		t.Error("the stream got no copy, so it would not report the losses of the session")
-	}
-}
-
-func TestAnOlderNodeIsAskedForTheVotersOverHTTP(t *testing.T) {
-	transport, node := stalledNode(t, nil)
-	response, err := transport.Do(t.Context(), node, &Request{Method: http.MethodGet, Path: votersPath})
-	if err != nil || response.Status != http.StatusOK {
-		t.Errorf("%+v, %v", response, err)
 	}
 }
 

@@ -230,9 +230,7 @@ func (t *Transport) Do(ctx context.Context, node string, r *Request) (*Response,
 		return t.doOrReset(ctx, s, r)
 	}
 	if s != nil {
-		if response, err := s.do(ctx, r); err != nil || r.Path != votersPath || response.Status != http.StatusNotFound {
-			return response, err
-		}
+		return s.do(ctx, r)
 	}
 	if r.Poll > 0 { // HTTP reports only after the poll that a request is queued
 		r.NoteWait()
