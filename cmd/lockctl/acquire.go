@@ -208,16 +208,13 @@ func checkThrough(c *cli.Context, refs []string) error {
 // sendAcquire sends ask, nested in the run that this process runs under.
 func (a *app) sendAcquire(ctx context.Context, r *request, ask api.LockAcquire, isNewRun bool,
 ) (got *api.LockAcquired, err error) {
-	outer, err := a.env.OuterRun(ctx, r.cluster, ask.RunID)
+	ask.OuterRunID, err = a.env.OuterRun(ctx, r.cluster, ask.RunID)
 	if err != nil {
 		return nil, err
 	}
 	q := &acquisition{request: r, run: ask.RunID, isNewRun: isNewRun}
 	err = q.send(ctx, func(ctx context.Context) (granted []api.Name, err error) {
-		got, err = nestedIn(outer, func(outer string) (*api.LockAcquired, error) {
-			ask.OuterRunID = outer
-			return r.cluster.LockAcquire(ctx, ask)
-		})
+		got, err = r.cluster.LockAcquire(ctx, ask)
 		if err != nil {
 			return nil, err
 		}
@@ -239,27 +236,15 @@ func (a *app) sendAcquire(ctx context.Context, r *request, ask api.LockAcquire, 
 
 // sendKeyAcquire is sendAcquire for a key.
 func (a *app) sendKeyAcquire(ctx context.Context, r *request, ask api.KeyAcquire) (got *api.KeyAcquired, err error) {
-	outer, err := a.env.OuterRun(ctx, r.cluster, ask.RunID)
+	ask.OuterRunID, err = a.env.OuterRun(ctx, r.cluster, ask.RunID)
 	if err != nil {
 		return nil, err
 	}
 	q := &acquisition{request: r, run: ask.RunID}
 	err = q.send(ctx, func(ctx context.Context) (granted []api.Name, err error) {
-		got, err = nestedIn(outer, func(outer string) (*api.KeyAcquired, error) {
-			ask.OuterRunID = outer
-			return r.cluster.KeyAcquire(ctx, ask)
-		})
+		got, err = r.cluster.KeyAcquire(ctx, ask)
 		return []api.Name{{Key: ask.Key}}, err
 	})
-	return got, err
-}
-
-// nestedIn calls acquire with the outer run, and without it if the cluster is too old for that.
-func nestedIn[T any](outer string, acquire func(outer string) (T, error)) (T, error) {
-	got, err := acquire(outer)
-	if isTooOldFor(err, "outer_run_id") {
-		return acquire("")
-	}
 	return got, err
 }
 

@@ -140,10 +140,6 @@ func (a *app) confirmBreak(ctx context.Context, n *locks.Entry, reason string) e
 func (a *app) removeWaiter(ctx context.Context, c *cli.Context, cluster *client.Client, n *locks.Entry) error {
 	number, reason := c.Uint64("request"), reasonOf(c)
 	isNamed := func(w api.Wait) bool { return w.Request == number }
-	if len(n.Waiters) > 0 && n.Waiters[0].Request == 0 {
-		return exit.With(exit.Failed,
-			errors.New("the nodes are too old to take a waiter out of the queue: upgrade them"))
-	}
 	if !slices.ContainsFunc(n.Waiters, isNamed) {
 		text := fmt.Sprintf("no request %d waits for %s", number, render.Name(n.Name))
 		for _, w := range render.Shown(n.Waiters) {

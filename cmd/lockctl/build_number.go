@@ -2,14 +2,12 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 
 	"github.com/urfave/cli/v2"
 
 	"lockd/api"
-	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/locks"
@@ -64,13 +62,10 @@ It is not for a rollback, which the next build would undo. For that, freeze the 
 
 func (a *app) resetBuildNumber(ctx context.Context, r *request) error {
 	got, err := r.cluster.ResetBuildNumber(ctx, r.args[0])
-	switch refused, isRefused := errors.AsType[*client.Error](err); {
-	case isRefused && refused.Problem.Code == api.CodeMethodNotAllowed: // an old node takes the path for a reference
-		return exit.Usagef("the cluster is too old for build numbers; " +
-			"upgrade all nodes, then run `lockctl upgrade finish`")
-	case err != nil:
+	if err != nil {
 		return err
-	case got.BuildNumber == 0:
+	}
+	if got.BuildNumber == 0 {
 		return exit.With(exit.Refused, fmt.Errorf("%s has no build number, so nothing was reset; "+
 			"name the exact reference that the job locks", render.Name(r.args[0])))
 	}

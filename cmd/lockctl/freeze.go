@@ -263,9 +263,6 @@ func (a *app) freezesCommand() *cli.Command {
 		BashComplete: a.complete(completeNames(locks.Reference)),
 		Action: a.request(0, 1, func(ctx context.Context, r *request) error {
 			list, err := r.cluster.FreezeList(ctx, strings.Join(r.args, ""), readOptions(r.Context)...)
-			if errors.Is(err, client.ErrNotFound) { // an old node knows no freezes, so none stands
-				list, err = new(api.FreezeList), nil
-			}
 			if err != nil {
 				return err
 			}

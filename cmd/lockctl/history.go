@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -117,10 +116,6 @@ func (a *app) longHistory(ctx context.Context, r *request) error {
 		defer a.hintKinds(ctx, r, kindOf(r.Context))()
 	}
 	got, err := readTimeline(r, q)
-	if errors.Is(err, client.ErrNotFound) {
-		return exit.Usagef("the cluster is too old for the long history; " +
-			"upgrade all nodes, then run `lockctl upgrade finish`")
-	}
 	if err != nil {
 		return err
 	}

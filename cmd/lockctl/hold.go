@@ -180,11 +180,7 @@ func (a *app) settleEarlierHold(ctx context.Context, r *request, ask api.LockAcq
 func (a *app) outlastJob(ctx context.Context, r *request, ask api.LockAcquire) (*api.LockAcquired, error) {
 	ask.Extend, ask.Wait = true, 0
 	got, err := r.cluster.LockAcquire(ctx, ask)
-	switch {
-	case isTooOldFor(err, "extend"):
-		return nil, exit.With(exit.Refused, fmt.Errorf("run %s holds this only until its job ends, and the cluster is too "+
-			"old to make it stay; upgrade all nodes, then run `lockctl upgrade finish`", ask.RunID))
-	case err != nil:
+	if err != nil {
 		return nil, err
 	}
 	a.out.Say("run %s continues with this lock, and it stays held when the job ends", ask.RunID)

@@ -70,7 +70,7 @@ func (a *app) keyRelease() *cli.Command {
 			}
 			ask := api.KeyRelease{Key: r.args[0], RunID: run, Token: r.Uint64("token"), Failed: outcomeOf(r.Context)}
 			say := a.checkOutcome(ctx, r, advice.Release{Kind: locks.Key, Names: r.args, Run: run})
-			got, err := sendKeyRelease(ctx, r.cluster, ask)
+			got, err := r.cluster.KeyRelease(ctx, ask)
 			if err == nil {
 				say(got.Kept)
 			}

@@ -176,10 +176,10 @@ func (a *app) releaseAsScript(ctx context.Context, r *request, ask api.LockRelea
 		release.Names = append(release.Names, locks.Clean(give.Ref))
 	}
 	say := a.checkOutcome(ctx, r, release)
-	got, err := sendRelease(ctx, r.cluster, ask)
+	got, err := r.cluster.LockRelease(ctx, ask)
 	if errors.Is(err, client.ErrSessionNotFound) { // the run may hold them elsewhere, or else the refusal says more
 		ask.Session = ""
-		got, err = sendRelease(ctx, r.cluster, ask)
+		got, err = r.cluster.LockRelease(ctx, ask)
 	}
 	if err == nil {
 		say(got.Kept)

@@ -2,14 +2,11 @@ package main
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"lockd/api"
-	"lockd/client"
-	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
@@ -41,10 +38,6 @@ func (a *app) losses(ctx context.Context, r *request) error {
 		return err
 	}
 	got, err := r.cluster.LossList(ctx, r.String("search"), page, readOptions(r.Context)...)
-	if errors.Is(err, client.ErrNotFound) {
-		return exit.With(exit.Failed,
-			errors.New("the nodes are too old to list losses: upgrade them, or use \"lockctl history --breaks\""))
-	}
 	if err != nil {
 		return err
 	}

@@ -53,8 +53,6 @@ func (a *app) promote(ctx context.Context, r *request) error {
 	switch {
 	case errors.Is(err, client.ErrNotHeld):
 		return exit.With(exit.Refused, fmt.Errorf("no request %d waits for %s%s", ask.Request, render.Name(n.Name), choices))
-	case errors.Is(err, client.ErrNotFound):
-		return exit.Usagef("the cluster is too old for promote; upgrade all nodes, then run `lockctl upgrade finish`")
 	case err != nil:
 		return err
 	}

@@ -55,7 +55,7 @@ func (a *app) release(ctx context.Context, r *request) error {
 // releaseAsPerson reports no success, and forgets a run of "hold" that holds nothing more.
 func (a *app) releaseAsPerson(ctx context.Context, r *request, ask api.LockRelease) (*api.LockReleased, error) {
 	ask.Unfinished = r.IsSet("run-id") && releasesJob(ctx, r.cluster, ask)
-	got, err := sendRelease(ctx, r.cluster, ask)
+	got, err := r.cluster.LockRelease(ctx, ask)
 	if err == nil && ask.Unfinished {
 		a.sayNoOutcome("run " + ask.RunID)
 	}

@@ -2,17 +2,14 @@ package main
 
 import (
 	"context"
-	"errors"
 	"io"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"lockd/api"
-	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/cmdline"
-	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/inventory"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
@@ -41,16 +38,7 @@ from the third, and "overdue" after longer than EXPECT without a success.
 }
 
 func resourcesAt(ctx context.Context, r *request, ref string) (*api.ResourceList, error) {
-	list, err := r.cluster.ResourceList(ctx, ref, whereOf(r.Context), readOptions(r.Context)...)
-	if errors.Is(err, client.ErrNotFound) {
-		feature := "resources"
-		if strings.Contains(r.String("where"), "~=") {
-			feature = advice.WordCondition
-		}
-		err = exit.Usagef("the cluster is too old for %s; upgrade all nodes, then run `lockctl upgrade finish`",
-			feature)
-	}
-	return list, err
+	return r.cluster.ResourceList(ctx, ref, whereOf(r.Context), readOptions(r.Context)...)
 }
 
 func (a *app) listResources(ctx context.Context, r *request) error {

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,11 +10,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"lockd/api"
-	"lockd/client"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
-	"lockd/internal/tooold"
 )
 
 func (a *app) resourceSet() *cli.Command {
@@ -68,8 +65,7 @@ func (a *app) setResource(ctx context.Context, r *request) error {
 	return a.printChanges(r, []resourceChange{change}, nil)
 }
 
-// mergeLabels sends only the given labels, so that it keeps what others have set since change.Before was read. A
-// cluster below level 4 gets all labels.
+// mergeLabels sends only the given labels, so that it keeps what others have set since change.Before was read.
 func mergeLabels(r *request, change resourceChange, given api.Labels) error {
 	ctx, cancel := withTimeout(r.Context.Context, r.Context, 0)
 	defer cancel()
@@ -82,15 +78,6 @@ func mergeLabels(r *request, change resourceChange, given api.Labels) error {
 		}
 	}
 	_, err := r.cluster.ResourceUpdate(ctx, ask)
-	refused, ok := errors.AsType[*client.Error](err)
-	isTooOld := ok && (refused.Problem.Level != 0 || tooold.UnknownField(&refused.Problem) != "")
-	if !isTooOld {
-		return err
-	}
-	if ask.Expect != nil {
-		return exit.Usagef("the cluster is too old for --expect; upgrade all nodes, then run `lockctl upgrade finish`")
-	}
-	_, err = r.cluster.ResourceSet(ctx, change.Ref, change.After)
 	return err
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -23,7 +22,6 @@ import (
 	"lockd/cmd/lockctl/internal/render"
 	"lockd/internal/atomicfile"
 	"lockd/internal/backup"
-	"lockd/internal/tooold"
 )
 
 func (a *app) snapshotSave() *cli.Command {
@@ -177,7 +175,7 @@ the sessions from before. Grants begin when the longest of their TTLs has expire
 			}
 			ctx, cancel := withTimeout(r.Context.Context, r.Context, 0) // the time to confirm does not count
 			defer cancel()
-			err = a.printChange(thaw(ctx, r.cluster, api.Thaw{Now: r.Bool("now"), Force: r.Bool("force")}))
+			err = a.printChange(r.cluster.Thaw(ctx, api.Thaw{Now: r.Bool("now"), Force: r.Bool("force")}))
 			if err == nil && !r.Bool("now") {
 				a.out.Say("%s", render.ThawNow)
 			}
@@ -220,36 +218,6 @@ func (a *app) showBeforeThaw(ctx context.Context, cluster *client.Client) (needs
 
 func usesSocket(cluster *client.Client) bool {
 	return slices.ContainsFunc(cluster.Addrs(), func(addr string) bool { return strings.HasPrefix(addr, "unix:") })
-}
-
-// thaw leaves the decision to the node. Nodes up to 0.4.0 never refuse a thaw, and do not know force.
-func thaw(ctx context.Context, cluster *client.Client, request api.Thaw) (*api.Done, error) {
-	if !request.Force {
-		if err := checkThawForOldNodes(ctx, cluster); err != nil {
-			return nil, err
-		}
-	}
-	done, err := cluster.Thaw(ctx, request)
-	if refused, ok := errors.AsType[*client.Error](err); ok && tooold.Lacks(&refused.Problem, "force") {
-		request.Force = false
-		return cluster.Thaw(ctx, request)
-	}
-	return done, err
-}
-
-// checkThawForOldNodes refuses in place of a member that reports another cluster and would thaw anyway.
-func checkThawForOldNodes(ctx context.Context, cluster *client.Client) error {
-	const firstLevelThatRefuses = 5
-	s, err := cluster.Status(ctx)
-	if err != nil {
-		return err
-	}
-	mayBeOld := func(m api.Member) bool { return m.MaxLevel < firstLevelThatRefuses }
-	if o := health.ThawObstacle(s); o != nil && slices.ContainsFunc(s.Members, mayBeOld) {
-		return exit.With(exit.Refused, fmt.Errorf("not thawed. %s reports: %s; %s. "+
-			"Add --force only once the older cluster's nodes are stopped for good", o.Member, o.Text, o.Remedy))
-	}
-	return nil
 }
 
 func (a *app) upgradeFinish() *cli.Command {

@@ -123,13 +123,6 @@ func (q *acquisition) withdraw(ctx context.Context) error {
 		ask.Refs = append(ask.Refs, api.LockGive{Ref: want.Ref})
 	}
 	_, err = q.cluster.LockRelease(ctx, ask)
-	if !isTooOldFor(err, "withdraw") {
-		return err
-	}
-	session, err := q.cluster.SessionGet(ctx, waiting.Session)
-	if err == nil && session.Private && session.Holds == 0 {
-		_, err = q.cluster.SessionClose(ctx, session.ID)
-	}
 	return err
 }
 
@@ -153,7 +146,7 @@ func (q *acquisition) giveBack(ctx context.Context, granted []api.Name) bool {
 		}
 	}
 	if len(ask.Refs) > 0 {
-		_, err = sendRelease(ctx, q.cluster, ask)
+		_, err = q.cluster.LockRelease(ctx, ask)
 	}
 	return err == nil || errors.Is(err, client.ErrNotHeld)
 }
@@ -161,6 +154,6 @@ func (q *acquisition) giveBack(ctx context.Context, granted []api.Name) bool {
 // releaseKey withdraws the request for key, or releases it if it has just been granted.
 func (q *acquisition) releaseKey(ctx context.Context, key string) error {
 	ask := api.KeyRelease{Key: key, RunID: q.run, Session: q.String("session"), Failed: unfinished}
-	_, err := sendKeyRelease(ctx, q.cluster, ask)
+	_, err := q.cluster.KeyRelease(ctx, ask)
 	return err
 }

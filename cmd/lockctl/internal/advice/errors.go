@@ -1,7 +1,6 @@
 package advice
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -111,10 +110,6 @@ func RefusalText(err error) string {
 	}
 	refused, _ := errors.AsType[*client.Error](err)
 	p := &refused.Problem
-	if flag := refusedFlag(p); flag != "" {
-		return string(p.Code) + ": the cluster is too old for " + flag +
-			"; upgrade all nodes, then run `lockctl upgrade finish`"
-	}
 	if field := tooold.UnknownField(p); field != "" {
 		return fmt.Sprintf("%s: the node is too old for the field %q; upgrade the cluster", p.Code, field)
 	}
@@ -150,26 +145,6 @@ var nextSteps = map[api.Code]string{
 		"build and run `sudo lockd restart`. Only if its machine or its data are lost: `lockctl member replace NAME`",
 }
 
-// refusedFlag returns the flag that an older node does not know, or that a newer one refuses until
-// the upgrade is finished. It returns "" for other problems.
-func refusedFlag(p *api.Problem) string {
-	if tooold.LacksLongWaits(p) {
-		return "a --wait of more than 24h"
-	}
-	if lacksWordConditions(p) {
-		return WordCondition
-	}
-	switch field := cmp.Or(tooold.FieldAboveLevel(p), tooold.UnknownField(p)); field {
-	case "also_through":
-		return "a second --through"
-	case "lift":
-		return "--user"
-	case "first", "through", "extend", "keep_on_failure", "until_success", "build_number":
-		return "--" + strings.ReplaceAll(field, "_", "-")
-	}
-	return ""
-}
-
 // TransferFailed adds what to do to an error of client.LeaderTransfer.
 func TransferFailed(err error) error {
 	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Problem.Code == api.CodeInvalidRequest {
@@ -185,9 +160,6 @@ func ProfileFailed(err error, node string) error {
 	}
 	if errors.Is(err, client.ErrConfig) {
 		return exit.Usagef("--node: %w", err)
-	}
-	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Problem.Code == api.CodeNotFound {
-		return fmt.Errorf("%w\nlockd 0.1.0 does not support profiling: upgrade the node", err)
 	}
 	return err
 }

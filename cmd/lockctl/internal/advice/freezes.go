@@ -8,7 +8,6 @@ import (
 
 	"lockd/api"
 	"lockd/client"
-	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
@@ -40,20 +39,9 @@ func hotfixHint(conflicts []api.Conflict) string {
 	return "\nFor a hotfix, add " + ThroughFlags(freezes) + " --reason WHY"
 }
 
-const tooOldForFreezes = "the cluster is too old for freezes; upgrade all nodes, then run `lockctl upgrade finish`"
-
-func isTooOld(err error) bool {
-	refused, ok := errors.AsType[*client.Error](err)
-	return ok && (refused.Problem.Code == api.CodeNotFound || refused.Problem.Level != 0)
-}
-
 // NotFrozen adds what to do to an error of client.Freeze.
 func NotFrozen(err error, ref string) error {
-	switch {
-	case isTooOld(err):
-		return exit.Usagef("nothing is frozen: %s. Until then, this stops new work once it is granted:\n  %s",
-			tooOldForFreezes, render.Command("hold", ref, "--tree", "--first", "--wait", "1h", "--reason", "WHY"))
-	case errors.Is(err, client.ErrOutcomeUnknown):
+	if errors.Is(err, client.ErrOutcomeUnknown) {
 		return fmt.Errorf("%w\nThe freeze may be in effect. This shows it: %s", err, render.Command("freezes", ref))
 	}
 	return err
@@ -62,10 +50,7 @@ func NotFrozen(err error, ref string) error {
 // NotUnfrozen adds what to do to an error of client.Unfreeze.
 func NotUnfrozen(err error) error {
 	refused, ok := errors.AsType[*client.Error](err)
-	switch {
-	case isTooOld(err):
-		return exit.Usagef("%s. \"lockctl release\" ends a tree lock", tooOldForFreezes)
-	case ok && refused.Problem.Code == api.CodeSeveralFreezes:
+	if ok && refused.Problem.Code == api.CodeSeveralFreezes {
 		freezes := refused.Problem.Freezes
 		return &explainedError{err,
 			fmt.Sprintf("%d freezes are in effect there, and none was removed. Choose one with --id, or add --all:%s",

@@ -1,23 +1,12 @@
 package advice
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"lockd/api"
 	"lockd/cmd/lockctl/internal/render"
 )
-
-// WordCondition names the form of --where that needs level 4.
-const WordCondition = "--where LABEL~=WORD"
-
-// wordAsLabel matches how lockd 0.3.0 refuses that form.
-var wordAsLabel = regexp.MustCompile(`^field "where" cannot be used: the label "[a-z][a-z0-9._-]*~"`)
-
-func lacksWordConditions(p *api.Problem) bool {
-	return (p.Field == "where" && p.Level == 4) || wordAsLabel.MatchString(p.Detail)
-}
 
 // SayIfNearlyExcluded warns if a resource has met a condition LABEL!=VALUE that was probably meant to exclude it.
 func SayIfNearlyExcluded(out *render.Printer, ref string, labels api.Labels, conditions []string) {

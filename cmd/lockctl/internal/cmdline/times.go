@@ -71,7 +71,7 @@ func parseRelative(text string, toward direction) (time.Duration, bool) {
 		text, toward = strings.TrimSuffix(text, " ago"), past
 	case strings.HasPrefix(text, "-"):
 		text, toward = text[1:], past
-	case strings.HasPrefix(text, "+"): // unlike journalctl, lockctl 0.4.0 reads "--since +2h" as two hours ago
+	case strings.HasPrefix(text, "+"): // unlike journalctl, lockctl reads "--since +2h" as two hours ago
 		text = text[1:]
 	}
 	span, ok := duration.ParseSum(text)

@@ -3,7 +3,6 @@ package health
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,12 +13,8 @@ import (
 	"lockd/cmd/lockctl/internal/render"
 )
 
-const (
-	// trackRecordLevel is the level from which a cluster records successes.
-	trackRecordLevel = 4
-	// maxProblemsInLine keeps the line below the 1 KiB or so that some monitoring agents pass on.
-	maxProblemsInLine = 5
-)
+// maxProblemsInLine keeps the line below the 1 KiB or so that some monitoring agents pass on.
+const maxProblemsInLine = 5
 
 // OverdueReport is the JSON form of "check --overdue". The zero value is ready for use.
 type OverdueReport struct {
@@ -79,21 +74,14 @@ func whyOverdue(x api.TrackRecord, now time.Time) string {
 
 // read returns the resources at and below ref. It adds a problem if none of them can become overdue.
 func (h *OverdueReport) read(ctx context.Context, cluster *client.Client, ref string) ([]api.Resource, error) {
-	tooOld := errors.New("the cluster is too old for --overdue; upgrade all nodes, then run `lockctl upgrade finish`")
 	list, err := cluster.ResourceList(ctx, ref, nil)
-	switch {
-	case errors.Is(err, client.ErrNotFound):
-		return nil, tooOld
-	case err != nil:
+	if err != nil {
 		return nil, err
-	case slices.ContainsFunc(list.Resources, func(x api.Resource) bool { return x.Expect != 0 }):
-		return list.Resources, nil
 	}
-	if s, err := cluster.Status(ctx); err == nil && !s.CatchingUp && s.Level < trackRecordLevel {
-		return nil, tooOld
+	if !slices.ContainsFunc(list.Resources, func(x api.Resource) bool { return x.Expect != 0 }) {
+		h.add(Problem{level: levelUnknown, what: "no success is expected at or below " + render.Name(ref) +
+			", as far as you may read; set that with `lockctl resource set REF --expect DURATION`"})
 	}
-	h.add(Problem{level: levelUnknown, what: "no success is expected at or below " + render.Name(ref) +
-		", as far as you may read; set that with `lockctl resource set REF --expect DURATION`"})
 	return list.Resources, nil
 }
 

@@ -118,8 +118,7 @@ func (x *execution) mayMissSuccess() bool {
 	return x.IsHotfix || mayInheritThrough
 }
 
-// abandon gives up the lock of a CMD that has neither failed nor succeeded, by closing the session. That works
-// at every level.
+// abandon gives up the lock of a CMD that has neither failed nor succeeded, by closing the session.
 func (x *execution) abandon(ctx context.Context) {
 	if err := x.persist(ctx, x.cluster.Close); err != nil {
 		x.sayUnreleased(err, false)

@@ -69,7 +69,7 @@ func (x *execution) notGranted(p *api.Problem, text string) error {
 		return exit.With(exit.Occupied, errors.New(text))
 	case x.hasReachedClusterLimit(p):
 		return exit.With(exit.Occupied, fmt.Errorf("%s\n%s did not run: it has waited as long as the cluster allows, "+
-			"which is 24 hours below level 5", text, x.Command[0]))
+			"which is 366 days", text, x.Command[0]))
 	case p.Code == api.CodeSuperseded && looksSuccessful:
 		x.Out.Say("warning: %s did not run, but -E 0 makes this job look successful. "+
 			"The newer job may still fail or be cancelled, so do not use -E 0 with --latest", x.Command[0])
@@ -80,12 +80,10 @@ func (x *execution) notGranted(p *api.Problem, text string) error {
 	return exit.With(x.ExitCodeIfOccupied, errors.New(text))
 }
 
-// hasReachedClusterLimit reports whether a request has timed out before the user's --wait.
+// hasReachedClusterLimit reports whether a request has timed out although the user has set no --wait.
 func (x *execution) hasReachedClusterLimit(p *api.Problem) bool {
-	const clockSlack = time.Minute // the leader's clock may run faster than this one
 	hasTimedOut := p.Code == api.CodeOccupied && p.WaitedMS != nil && !p.Withdrawn
-	wantsMore := x.WaitForever || time.Until(x.waitUntil) > clockSlack
-	return hasTimedOut && wantsMore
+	return hasTimedOut && x.WaitForever
 }
 
 // reachCluster waits for a leader, and returns the run in which this one is nested.

@@ -2,7 +2,6 @@ package why
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"lockd/api"
@@ -11,12 +10,9 @@ import (
 	"lockd/cmd/lockctl/internal/render"
 )
 
-// findFreezes reads the freezes on a reference, above it and below it. An old node has none.
+// findFreezes reads the freezes on a reference, above it and below it.
 func (e *Explanation) findFreezes(ctx context.Context, r reader) error {
 	list, err := r.cluster.FreezeList(ctx, e.Name, r.options...)
-	if errors.Is(err, client.ErrNotFound) {
-		return nil
-	}
 	if err == nil {
 		e.AllFreezes = list.Freezes
 	}

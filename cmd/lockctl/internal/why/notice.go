@@ -48,7 +48,7 @@ func Notify(ctx context.Context, say func(string, ...any), notice func(context.C
 func QueueNotice(ctx context.Context, cluster *client.Client, r *api.RunRequest, names, note string,
 ) (text, situation string) {
 	lines, situation := obstacles(ctx, cluster, r)
-	if r.Position > 1 && r.Request != 0 && wentAhead(r.Attributes, r.PromotedBy, r.Reason) == "" {
+	if r.Position > 1 && wentAhead(r.Attributes, r.PromotedBy, r.Reason) == "" {
 		n := &locks.Entry{Kind: kindOf(r), Name: locks.Requested(r)[0]}
 		lines += advice.Indented(advice.InTheWay{Name: n, Behind: api.Wait{Request: r.Request}}.Lines())
 	}
@@ -111,7 +111,7 @@ func countAhead(ctx context.Context, cluster *client.Client, r *api.RunRequest) 
 			isPart = !addWaitersBelow(ctx, cluster, want.Ref, add) || isPart
 		}
 	}
-	return max(len(ahead), int(r.Position)-1), isPart // nodes of version 0.1.0 do not number requests
+	return max(len(ahead), int(r.Position)-1), isPart // Position includes later requests that went ahead
 }
 
 // addWaitersBelow calls add for the requests below a reference, and reports whether those are all.

@@ -3,7 +3,6 @@ package why
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -18,18 +17,21 @@ import (
 // use below it.
 func (e *Explanation) findBelow(ctx context.Context, r reader) error {
 	list, err := r.cluster.ResourceList(ctx, e.Name, nil, r.options...)
-	if err == nil && len(list.Resources) > 0 {
-		e.Resources = list
-	} else if err != nil && !errors.Is(err, client.ErrNotFound) {
-		return err
-	} else if e.State == "free" {
-		below, err := r.cluster.LockList(ctx, client.Page{Prefix: e.Name + "/", Limit: locks.MaxRead}, r.options...)
-		if err == nil {
-			e.InUseBelow = len(below.Locks)
-		}
+	if err != nil {
 		return err
 	}
-	return nil
+	if len(list.Resources) > 0 {
+		e.Resources = list
+		return nil
+	}
+	if e.State != "free" {
+		return nil
+	}
+	below, err := r.cluster.LockList(ctx, client.Page{Prefix: e.Name + "/", Limit: locks.MaxRead}, r.options...)
+	if err == nil {
+		e.InUseBelow = len(below.Locks)
+	}
+	return err
 }
 
 // isGroup reports whether the name is of interest for the resources below it, and not held itself.
