@@ -34,7 +34,7 @@ func (f *fake) once(r *request) fakeAnswer {
 	}
 	s := f.sessions[r.body.Session]
 	if s == nil {
-		return refusal(api.CodeSessionNotFound)
+		return refusalOf(api.CodeSessionNotFound)
 	}
 	s.acked = max(s.acked, r.body.Acked)
 	s.done = append(s.done, r.body.Done...)
@@ -42,7 +42,7 @@ func (f *fake) once(r *request) fakeAnswer {
 		return f.do(r)
 	}
 	if r.body.Seq <= s.acked || slices.Contains(s.done, r.body.Seq) {
-		return refusal(api.CodeStaleRequest)
+		return refusalOf(api.CodeStaleRequest)
 	}
 	if a, kept := s.answers[r.body.Seq]; kept {
 		return a
@@ -61,7 +61,7 @@ func (f *fake) do(r *request) fakeAnswer {
 		f.sessions[id] = &fakeSession{answers: make(map[uint64]fakeAnswer)}
 		var open api.SessionOpen
 		if err := json.Unmarshal([]byte(r.raw), &open); err != nil {
-			return refusal(api.CodeInvalidRequest)
+			return refusalOf(api.CodeInvalidRequest)
 		}
 		ms := time.Duration(open.TTL).Milliseconds()
 		return fakeAnswer{http.StatusCreated, api.SessionOpened{ID: id, TTLMS: ms, ExpiresInMS: ms}}
@@ -73,7 +73,7 @@ func (f *fake) do(r *request) fakeAnswer {
 		return f.release(r)
 	case r.path == "/v1/locks/downgrade":
 		if h, ok := f.held[r.body.Ref]; !ok || h.token != r.body.Token {
-			return refusal(api.CodeNotHeld)
+			return refusalOf(api.CodeNotHeld)
 		}
 		return fakeAnswer{http.StatusOK, api.LockAcquired{Result: api.Acquired}}
 	case strings.HasPrefix(r.path, runPath("")):
@@ -91,7 +91,7 @@ func (f *fake) do(r *request) fakeAnswer {
 	case r.path == "/v1/check":
 		return fakeAnswer{http.StatusOK, api.Checked{Valid: f.held[r.body.Key+r.body.Ref].token == r.body.Token}}
 	}
-	return refusal(api.CodeNotFound)
+	return refusalOf(api.CodeNotFound)
 }
 
 // runPath is where the client asks for a run whose id needs no escapes.
@@ -102,7 +102,7 @@ func (f *fake) session(r *request) fakeAnswer {
 	s := f.sessions[id]
 	switch {
 	case s == nil:
-		return refusal(api.CodeSessionNotFound)
+		return refusalOf(api.CodeSessionNotFound)
 	case verb == "keepalive":
 		return fakeAnswer{http.StatusOK, api.SessionKept{ID: id, Lost: s.lost}}
 	}
@@ -135,7 +135,7 @@ func (f *fake) acquire(r *request) fakeAnswer {
 		if r.body.Wait > 0 {
 			return fakeAnswer{http.StatusAccepted, api.QueuedAnswer{Result: api.Queued}}
 		}
-		return refusal(api.CodeOccupied)
+		return refusalOf(api.CodeOccupied)
 	}
 	var grants []api.LockGrant
 	on := cmp.Or(f.elsewhere, r.body.Session)
@@ -155,7 +155,7 @@ func (f *fake) acquire(r *request) fakeAnswer {
 
 func (f *fake) release(r *request) fakeAnswer {
 	if r.body.Withdraw {
-		return refusal(api.CodeNotHeld) // the table has no queue
+		return refusalOf(api.CodeNotHeld) // the table has no queue
 	}
 	names := r.names()
 	for i, n := range names {
@@ -164,7 +164,7 @@ func (f *fake) release(r *request) fakeAnswer {
 			token = r.body.Refs[i].Token
 		}
 		if h, ok := f.held[n]; !ok || h.run != r.body.RunID || token != 0 && token != h.token {
-			return refusal(api.CodeNotHeld)
+			return refusalOf(api.CodeNotHeld)
 		}
 	}
 	for _, n := range names {

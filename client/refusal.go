@@ -6,12 +6,12 @@ import (
 	"fmt"
 
 	"lockd/api"
-	"lockd/internal/tooold"
+	"lockd/internal/refusal"
 )
 
 // explanation says why the cluster has refused a request.
 func (e *Error) explanation() string {
-	if field := tooold.UnknownField(&e.Problem); field != "" && e.Problem.Code == api.CodeInvalidRequest {
+	if field := refusal.UnknownField(&e.Problem); field != "" {
 		return fmt.Sprintf("node %s is too old for the field %q; upgrade the cluster", e.Node, field)
 	}
 	return e.Problem.Detail

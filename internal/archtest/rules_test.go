@@ -38,7 +38,6 @@ const (
 	setaside   = "internal/setaside"
 	socket     = "internal/unixsocket"
 	textfile   = "internal/textfile"
-	tooold     = "internal/tooold"
 	usertoken  = "internal/usertoken"
 )
 
@@ -151,13 +150,13 @@ var layers = map[string]layer{
 		never:   []string{"net/http", "os", "log", "log/slog"},
 	},
 	"client": {
-		inside:  []string{"api", joblease, patience, socket, textfile, tooold, usertoken, waitgroup},
+		inside:  []string{"api", joblease, patience, refusal, socket, textfile, usertoken, waitgroup},
 		outside: []string{jsonv2, "github.com/coder/websocket", "golang.org/x/text/unicode/norm", xsys},
 		never:   []string{"log"},
 	},
 	"cmd/lockctl": {
 		inside: []string{"internal/buildinfo", "api", "client", "internal/auditlog",
-			atomicfile, backup, joblease, patience, socket, textfile, tooold},
+			atomicfile, backup, joblease, patience, socket, textfile},
 		outside: []string{cli, "github.com/mattn/go-runewidth", "golang.org/x/term", xsys},
 		never:   []string{"log"},
 	},
@@ -191,7 +190,7 @@ var layers = map[string]layer{
 	ctl + "health": {inside: []string{"api", "client", ctl + "render", ctl + "exit"}, never: []string{"log"}},
 	ctl + "advice": {
 		outside: []string{"github.com/xrash/smetrics"},
-		inside:  []string{"api", "client", ctl + "render", ctl + "locks", ctl + "exit", "fsm/access", refusal, tooold},
+		inside:  []string{"api", "client", ctl + "render", ctl + "locks", ctl + "exit", "fsm/access", refusal},
 		never:   []string{"log"},
 	},
 	ctl + "lockenv": {

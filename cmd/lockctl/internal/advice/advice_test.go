@@ -9,6 +9,7 @@ import (
 	"lockd/api"
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/render"
 )
 
 func TestMemberRemoveNamesTheAddressesThatStay(t *testing.T) {
@@ -62,6 +63,24 @@ func TestARefusalNamesTheCommandThatEndsIt(t *testing.T) {
 	} {
 		if got := RefusalText(&client.Error{Problem: api.Problem{Code: code}}); !strings.Contains(got, want) {
 			t.Errorf("%q lacks %q", got, want)
+		}
+	}
+}
+
+func TestARefusalByAnOlderClusterNamesTheUpgradeStep(t *testing.T) {
+	const needsLevel = "invalid command: colour needs level 6, and the cluster is at level 5; " +
+		"upgrade all nodes, then run `lockctl upgrade finish`"
+	aboveLevel := api.NewProblem(api.CodeInvalidRequest, needsLevel)
+	aboveLevel.Level, aboveLevel.Field = 6, "colour"
+	unknown := api.NewProblem(api.CodeInvalidRequest,
+		api.UnmarshalRequest([]byte(`{"colour":1}`), new(api.LockAcquire)).Error())
+	for p, want := range map[*api.Problem]string{
+		aboveLevel: "invalid_request: " + needsLevel,
+		unknown:    `invalid_request: the node is too old for the field "colour"; upgrade the cluster`,
+	} {
+		err := Refusal(new(render.Printer), &client.Error{Problem: *p, Node: "n1"})
+		if code := exit.Code(t.Context(), err); code != exit.Usage || err.Error() != want {
+			t.Errorf("exit code %d: %v\nwant %d: %s", code, err, exit.Usage, want)
 		}
 	}
 }

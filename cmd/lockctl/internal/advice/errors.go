@@ -16,7 +16,7 @@ import (
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/render"
-	"lockd/internal/tooold"
+	"lockd/internal/refusal"
 )
 
 // Explain says what went wrong and what to do. It returns "" if there is nothing to say.
@@ -110,7 +110,7 @@ func RefusalText(err error) string {
 	}
 	refused, _ := errors.AsType[*client.Error](err)
 	p := &refused.Problem
-	if field := tooold.UnknownField(p); field != "" {
+	if field := refusal.UnknownField(p); field != "" {
 		return fmt.Sprintf("%s: the node is too old for the field %q; upgrade the cluster", p.Code, field)
 	}
 	text := p.Detail
