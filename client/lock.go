@@ -26,7 +26,8 @@ import (
 // ErrUnavailable or ErrClosed. A wrong option is an ErrInvalidRequest. If an operator takes
 // the call out of the queue, it fails with ErrRemoved and does not queue again. After the deadline
 // of ctx, it also wraps ErrOccupied if the call was waiting in the queue, or ErrUnavailable if no node
-// had served it. With ErrOccupied, Problem.Conflicts is never empty, but a conflict may have no Holders.
+// had served it. With ErrOccupied, Problem.Conflicts is never empty, but a conflict may have no Holders,
+// as when only its Freezes are in the way.
 func (c *Client) Lock(ctx context.Context, ref string, opts ...Option) (*Guard, error) {
 	return c.LockAll(ctx, []Ref{{Ref: ref}}, opts...)
 }

@@ -203,7 +203,7 @@ func (a *app) requestOver(connect func(*cli.Context) (*client.Client, error), le
 		defer cancel()
 		defer func() { _ = cluster.Close(ctx) }() // it has no session that could fail to end
 		err = do(ctx, &request{c, args, cluster})
-		err = advice.Refusal(a.out, advice.Occupied(c.Context, cluster, err, c.Bool("tree")))
+		err = advice.Refusal(a.out, advice.Occupied(c.Context, cluster, err))
 		if name := c.Command.Name; name != "status" && name != "check" { // these two report it themselves
 			health.NoteOldCredentials(ctx, a.out, cluster, a.config, err)
 		}

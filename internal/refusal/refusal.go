@@ -13,20 +13,23 @@ import (
 type Style struct {
 	// Local asks for times in the local zone instead of RFC 3339.
 	Local bool
-	// WantsTree says that the request was for trees. It matters only for holds without Ref, from an older node.
-	WantsTree bool
 }
 
-// maxListed is gate.MaxBlockers, the number of holds after which a refusal stops listing them.
+// maxListed is gate.MaxBlockers, the number of holds, and of freezes, after which a refusal stops listing them.
 const maxListed = 10
 
 // Occupied returns one clause for each name or freeze that is in the way. It is empty if p lists none.
 func (s Style) Occupied(p *api.Problem) string {
-	listed := len(p.Holders)
-	for i := range p.Conflicts {
-		listed += len(p.Conflicts[i].Holders)
+	holds, freezes := len(p.Holders), 0
+	for _, c := range p.Conflicts {
+		freezes += len(c.Freezes)
+		for _, h := range c.Holders {
+			if !h.Freeze { // nodes of 0.9.0 add a false hold for a freeze
+				holds++
+			}
+		}
 	}
-	if listed >= maxListed {
+	if holds >= maxListed || freezes >= maxListed {
 		return s.clauses(p) + "; there may be more"
 	}
 	return s.clauses(p)
@@ -44,7 +47,7 @@ func (s Style) clauses(p *api.Problem) string {
 		case len(c.Holders) == 0 && c.Waiting == 0:
 			clauses = append(clauses, Name(c.Ref)+" has a queue above or below it, and other runs are ahead in that")
 		default:
-			clauses = append(clauses, s.Conflict(s.subject(c), c.Holders))
+			clauses = append(clauses, s.Conflict(subject(c), c.Holders))
 		}
 		for _, f := range c.Freezes {
 			if clause := s.Freeze(f); !slices.Contains(clauses, clause) {
@@ -56,17 +59,13 @@ func (s Style) clauses(p *api.Problem) string {
 }
 
 // subject names the reference of c, and that of its first holder if that is another.
-func (s Style) subject(c *api.Conflict) string {
+func subject(c *api.Conflict) string {
 	name := Name(c.Ref)
 	if len(c.Holders) == 0 {
 		return name
 	}
 	switch h := &c.Holders[0]; {
-	case h.Ref == "" && s.WantsTree:
-		return name + ", or a name above or below it,"
-	case h.Ref == "" && h.Scope == api.Tree:
-		return name + ", or a tree above it,"
-	case h.Ref == "", h.Ref == c.Ref:
+	case h.Ref == c.Ref:
 		return name
 	case len(h.Ref) < len(c.Ref):
 		return TreeAbove(c.Ref, h.Ref)

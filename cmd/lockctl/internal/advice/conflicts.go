@@ -28,24 +28,23 @@ type explainedError struct {
 func (e *explainedError) Error() string { return e.text }
 func (e *explainedError) Unwrap() error { return e.err }
 
-// Occupied gives such a refusal local times and lockctl's hints, and returns other errors as they are. tree says that
-// the request was for whole trees.
-func Occupied(ctx context.Context, cluster *client.Client, err error, tree bool) error {
+// Occupied gives such a refusal local times and lockctl's hints, and returns other errors as they are.
+func Occupied(ctx context.Context, cluster *client.Client, err error) error {
 	refused, ok := errors.AsType[*client.Error](err)
 	if !ok || refused.Problem.Code != api.CodeOccupied || refused.Problem.Withdrawn || refused.Problem.Removed {
 		return err
 	}
 	p := &refused.Problem
-	text := cmp.Or(refusal.Style{Local: true, WantsTree: tree}.Occupied(p), p.Detail)
-	if len(p.Conflicts) > 0 && len(p.Conflicts[0].Holders) == 0 {
+	text := cmp.Or(refusal.Style{Local: true}.Occupied(p), p.Detail)
+	if len(p.Conflicts) > 0 && len(p.Conflicts[0].Holders)+len(p.Conflicts[0].Freezes) == 0 {
 		text += queueHint(ctx, cluster, p.Conflicts[0].Ref)
 	}
-	text += hotfixHint(p.Conflicts) + remedyText(ctx, cluster, p, tree)
+	text += hotfixHint(p.Conflicts) + remedyText(ctx, cluster, p)
 	return &explainedError{err, string(p.Code) + ": " + text}
 }
 
 // remedyText says, in new lines, how to remove what p lists as being in the way.
-func remedyText(ctx context.Context, cluster *client.Client, p *api.Problem, tree bool) string {
+func remedyText(ctx context.Context, cluster *client.Client, p *api.Problem) string {
 	var holds []api.NamedHold
 	var freezes []api.Freeze
 	for _, h := range p.Holders {
@@ -54,9 +53,8 @@ func remedyText(ctx context.Context, cluster *client.Client, p *api.Problem, tre
 	for _, c := range p.Conflicts {
 		freezes = append(freezes, c.Freezes...)
 		for _, h := range c.Holders {
-			mayBeElsewhere := tree || h.Scope == api.Tree // an older node leaves out the hold's own reference
-			if !h.Freeze && (h.Ref != "" || !mayBeElsewhere) {
-				holds = append(holds, locks.Reference.Named(cmp.Or(h.Ref, c.Ref), h))
+			if !h.Freeze { // nodes of 0.9.0 add a false hold for a freeze
+				holds = append(holds, locks.Reference.Named(h.Ref, h))
 			}
 		}
 	}

@@ -40,7 +40,7 @@ func (x *execution) acquire(ctx context.Context) (*client.Guard, error) {
 	refused, ok := errors.AsType[*client.Error](err)
 	switch {
 	case ok && exit.OfRefusal(refused.Problem.Code) == exit.Occupied:
-		text := advice.RefusalText(advice.Occupied(ctx, x.cluster, err, x.Want.Scope == api.Tree))
+		text := advice.RefusalText(advice.Occupied(ctx, x.cluster, err))
 		return nil, x.notGranted(&refused.Problem, text)
 	case errors.Is(err, client.ErrInvalidRequest) && ok:
 		return nil, exit.Usagef("%s", advice.RefusalText(err))
