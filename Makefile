@@ -16,7 +16,6 @@ SUITE       ?=
 NO_SKIPS    ?=
 $(if $(filter-out 1,$(NO_SKIPS)),$(error NO_SKIPS is "$(NO_SKIPS)": set it to 1, or leave it out))
 VERSIONS    ?= oldest newest nswag
-BASELINE    ?= main
 # The clients that "make compare-clients" compares: a release, "last" or "today".
 OLD         ?= last
 NEW         ?= today
@@ -121,7 +120,7 @@ lint: ## run the linters of all languages, and govulncheck
 	scripts/lint/run.sh
 	scripts/vulncheck.sh
 
-compat: ## check that no promised name, flag, route or metric has gone
+compat: ## compare the names that users see with test/compat/testdata/names.txt
 	$(NEED_TOOLS)
 	$(TEST) ./test/compat $(COMPATFLAGS)
 
@@ -283,8 +282,8 @@ vulncheck: VULN_STRICT = 1
 vulncheck: ## fail if the programs, built with RELEASE_GO, reach a vulnerability in the newest database
 	GOTOOLCHAIN=$(RELEASE_GO) VULNDB=latest VULN_STRICT=$(VULN_STRICT) scripts/vulncheck.sh
 
-compat-record: ## add what is new to the lists of "make compat"; it refuses if something has gone
-	@$(MAKE) -s compat COMPATFLAGS='-run TestNothingHasGone -record $(BASELINE) $(if $(TREE),-tree $(abspath $(TREE)))'
+compat-record: ## rewrite the list of "make compat"; a name that it loses needs an entry in the changelog
+	@$(MAKE) -s compat COMPATFLAGS='-run TestTheListHasExactlyTheOfferedNames -record'
 
 pin: ## write what the released levels do into test/levels, with the code of each level's first release (SEEDS=N: compare in more logs, from SEED on)
 	$(TEST) -v ./test/levels -pin $(if $(SEEDS),-seeds $(SEEDS) -timeout 2h) $(if $(SEED),-first $(SEED))

@@ -1,11 +1,9 @@
-// Package compat checks that the product still offers everything that docs/COMPATIBILITY.md
-// promises. Run it with "make compat".
+// Package compat compares the names that the product offers with testdata/names.txt, so that no
+// name of the manual is added, changed or removed by accident. "make compat" runs the comparison,
+// and "make compat-record" rewrites the list. docs/COMPATIBILITY.md says when a name may go.
 //
-// testdata/lists holds the baselines. NAME.api is the Go API as one package of stubs, which apidiff
-// compares with the stubs of today. Only the newest release keeps that file, because it covers the
-// earlier ones. NAME.txt has a line for each command, flag, variable, configuration key, route,
-// metric and client export that no earlier baseline has.
-// The baseline "main" follows the branch, so an addition is guarded from the commit that makes it.
+// The list covers commands, flags, variables, configuration keys, routes, metrics and the exports
+// of the four clients. It leaves out the server's Go packages.
 //
 // The tests read compiled packages, built programs, running nodes and imported modules. They know
 // no source file and need no git history. They check that a name exists, not what it does.

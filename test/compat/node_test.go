@@ -67,14 +67,14 @@ func routes(t *testing.T, cluster *real.Cluster) (names []string) {
 }
 
 // metrics returns the leader's metrics with their types and labels. Some appear only after a
-// while, so it waits for the promised ones.
-func metrics(t *testing.T, cluster *real.Cluster, promised []string) (names []string) {
+// while, so it waits for the listed ones.
+func metrics(t *testing.T, cluster *real.Cluster, listed []string) (names []string) {
 	isOther := func(name string) bool { return !strings.HasPrefix(name, "metric ") }
-	promised = slices.DeleteFunc(slices.Clone(promised), isOther)
+	listed = slices.DeleteFunc(slices.Clone(listed), isOther)
 	complete := real.Poll(metricsTimeout, func() bool {
 		_, page := cluster.Leader().Get("/metrics")
 		names = metricsIn(string(page))
-		return len(without(promised, names)) == 0
+		return len(without(listed, names)) == 0
 	})
 	if !complete {
 		t.Logf("waited %v for the missing metrics", metricsTimeout)
