@@ -192,7 +192,7 @@ jobs: ## cancel, pause and kill real jobs, and judge by what they write (Linux, 
 	$(NEED_TOOLS)
 	$(TEST_AT_LENGTH) $(call by_length,-v) ./test/jobs $(if $(SEED),-seed $(SEED))
 
-interop: ## run today's clients and lockctl against recent releases, and their tests against today's build (CASE=REGEXP: some)
+interop: ## run today's clients and lockctl against the last release, and its tests against today's build (CASE=REGEXP: some)
 	$(NEED_TOOLS)
 	test/clients/install.sh "$(CURDIR)/build/clients" --if-changed
 	LOCKD_DRIVERS="$(CURDIR)/build/clients" $(TEST_AT_LENGTH) $(call by_length,-timeout 3h) ./test/interop $(if $(CASE),-case '$(CASE)')

@@ -197,14 +197,9 @@ func (d *driver) want(pattern string) {
 	}
 }
 
-// wantOccupied is want for a refusal. The older nodes of "make interop" do not explain it.
+// wantOccupied is want for a refusal.
 func (d *driver) wantOccupied(explanation string) {
 	d.x.Helper()
-	status, err := d.x.Leader().Status()
-	d.x.must(err)
-	if strings.HasPrefix(status.Version, "0.4.") || strings.HasPrefix(status.Version, "0.5.") {
-		explanation = ".*"
-	}
 	d.want("refused occupied " + explanation)
 }
 

@@ -2,7 +2,7 @@ package clients
 
 import "testing"
 
-// test/interop reads these lines, also in the harness of each release, to check which node the scenarios use.
+// test/interop reads these lines, also in the harness of the last release, to check which node the scenarios use.
 func TestANodeReportsItsVersionAndLevel(t *testing.T) {
 	needDrivers(t)
 	t.Parallel()

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"lockd/test/real"
 )
 
 // differencesFile describes its own format.
@@ -34,8 +32,8 @@ var (
 	entryLine   = regexp.MustCompile(`^(\S+)( sometimes)?( and the rest)?: (.+)$`)
 )
 
-// readDifferences returns the entries by VERSION/KIND/SUITE.
-func readDifferences(t *testing.T) map[string][]*entry {
+// readDifferences returns the entries by PAIRING/SUITE. A heading may name only the given pairings.
+func readDifferences(t *testing.T, pairings []string) map[string][]*entry {
 	entries := make(map[string][]*entry)
 	var keys []string
 	hasReason := false
@@ -47,7 +45,7 @@ func readDifferences(t *testing.T) map[string][]*entry {
 		case heading != nil:
 			keys, hasReason = nil, false
 			for name := range strings.FieldsSeq(heading[2]) {
-				if !isPairing(name) {
+				if !slices.Contains(pairings, name) {
 					t.Fatalf("%s:%d: there is no pairing %s", differencesFile, i+1, name)
 				}
 				keys = append(keys, name+"/"+heading[1])
@@ -66,12 +64,6 @@ func readDifferences(t *testing.T) map[string][]*entry {
 		}
 	}
 	return entries
-}
-
-func isPairing(name string) bool {
-	version, kind, _ := strings.Cut(name, "/")
-	isReleased := slices.ContainsFunc(real.Releases, func(r real.Release) bool { return r.Version == version })
-	return isReleased && slices.Contains(kinds, kind)
 }
 
 // findEntry returns the entry that allows a difference of the named case, or nil.

@@ -24,8 +24,7 @@ func TestMain(m *testing.M) { os.Exit(real.BuildAndRun(m, &today, false)) }
 
 // A pairing says whose tests run against which node. lockctl is always today's.
 type pairing struct {
-	release real.Release
-	// tree has the tests and the clients. isOld says that it is a release's.
+	// tree has the tests and the clients. isOld says that it is the release's.
 	tree  string
 	isOld bool
 	// env chooses the node.
@@ -35,15 +34,24 @@ type pairing struct {
 	level   uint32
 }
 
-var kinds = []string{"node", "level", "tests"}
+// lastRelease is the only release that today's build must work with.
+var lastRelease = real.Releases[len(real.Releases)-1]
 
-func newPairing(t *testing.T, release real.Release, kind string) pairing {
-	tree, old := release.Built(t)
-	p := pairing{release: release, tree: real.Root(), version: buildinfo.Version, level: release.Level}
+// pairingNames returns the pairings of a build whose highest level is maxLevel with a release at releaseLevel.
+func pairingNames(releaseLevel, maxLevel uint32) []string {
+	if releaseLevel == maxLevel {
+		return []string{"node", "tests"} // "make clients" and "make e2e" test that level
+	}
+	return []string{"node", "level", "tests"}
+}
+
+func newPairing(t *testing.T, name string) pairing {
+	tree, old := lastRelease.Built(t)
+	p := pairing{tree: real.Root(), version: buildinfo.Version, level: lastRelease.Level}
 	lockd := today.Lockd()
-	switch kind {
+	switch name {
 	case "node":
-		lockd, p.version = old.Lockd(), release.Version
+		lockd, p.version = old.Lockd(), lastRelease.Version
 	case "level":
 		p.env = []string{"LOCKD_TEST_CREATED_BY=" + string(old)}
 	case "tests":
@@ -53,66 +61,19 @@ func newPairing(t *testing.T, release real.Release, kind string) pairing {
 	return p
 }
 
-// recentReleases returns the last two minor releases, and the newest one below level, because only there do
-// the clients use their fallbacks. A patch release changes neither the pairings nor their listed differences.
-func recentReleases(all []real.Release, level uint32) (recent []real.Release) {
-	minors := slices.DeleteFunc(slices.Clone(all), func(r real.Release) bool {
-		return !strings.HasSuffix(r.Version, ".0")
-	})
-	for i, r := range minors {
-		if i >= len(minors)-2 {
-			recent = append(recent, r)
-		} else if r.Level < level && minors[i+1].Level == level {
-			recent = append(recent, r)
-		}
-	}
-	return recent
-}
-
-func TestMoreReleasesAddNoPairings(t *testing.T) {
-	all := []real.Release{
-		{Version: "0.3.0", Level: 3}, {Version: "0.4.0", Level: 4}, {Version: "0.5.0", Level: 5},
-		{Version: "0.6.0", Level: 5}, {Version: "0.6.1", Level: 5}, {Version: "0.7.0", Level: 5},
-	}
-	for _, c := range []struct {
-		releases int
-		level    uint32
-		want     string
-	}{
-		{3, 5, "0.4.0 0.5.0"},
-		{4, 5, "0.4.0 0.5.0 0.6.0"},
-		{5, 5, "0.4.0 0.5.0 0.6.0"},
-		{6, 5, "0.4.0 0.6.0 0.7.0"},
-		{6, 6, "0.6.0 0.7.0"},
-	} {
-		var got []string
-		for _, r := range recentReleases(all[:c.releases], c.level) {
-			got = append(got, r.Version)
-		}
-		if strings.Join(got, " ") != c.want {
-			t.Errorf("after %s, at level %d: got %v, want %s", all[c.releases-1].Version, c.level, got, c.want)
-		}
+func TestANewLevelAddsAPairing(t *testing.T) {
+	if slices.Contains(pairingNames(5, 5), "level") || !slices.Contains(pairingNames(5, 6), "level") {
+		t.Errorf("got %v at the release's level, and %v above it", pairingNames(5, 5), pairingNames(5, 6))
 	}
 }
 
 func TestPairings(t *testing.T) {
-	listed, releases := readDifferences(t), recentReleases(real.Releases, gate.MaxLevel)
-	for i, release := range releases {
-		for _, kind := range kinds {
-			if kind == "level" && release.Level == gate.MaxLevel {
-				continue // "make clients" and "make e2e" test that level
-			}
-			// The short form takes the nodes of the oldest release, and the tests of the newest one.
-			isShort := i == 0 && kind != "tests" || i == len(releases)-1 && kind == "tests"
-			if !real.Long() && !isShort {
-				continue
-			}
-			name := release.Version + "/" + kind
-			for _, s := range []suite{scripts, scenarios} {
-				t.Run(name+"/"+s.name, func(t *testing.T) {
-					check(t, s, newPairing(t, release, kind), listed[name+"/"+s.name])
-				})
-			}
+	names := pairingNames(lastRelease.Level, gate.MaxLevel)
+	listed := readDifferences(t, names)
+	for _, name := range names {
+		for _, s := range []suite{scripts, scenarios} {
+			key := name + "/" + s.name
+			t.Run(key, func(t *testing.T) { check(t, s, newPairing(t, name), listed[key]) })
 		}
 	}
 }

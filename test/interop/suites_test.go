@@ -94,7 +94,7 @@ func readResults(t *testing.T, events []byte) map[string]result {
 // continueVariable makes a script continue after a line that fails.
 const continueVariable = "LOCKD_TEST_CONTINUE"
 
-// prepareScripts makes a harness obey continueVariable and LOCKCTL_BINARY.
+// prepareScripts makes a harness obey continueVariable.
 func prepareScripts(t *testing.T, p pairing) (args, env []string) {
 	const harness, field = "test/lockctl/script_test.go", "RequireUniqueNames:"
 	text := read(t, p.tree, harness)
@@ -102,17 +102,10 @@ func prepareScripts(t *testing.T, p pairing) (args, env []string) {
 		t.Fatalf("%s has no %s, beside which this test sets ContinueOnError", harness, field)
 	}
 	added := fmt.Sprintf(`ContinueOnError: os.Getenv(%q) != "", `, continueVariable)
-	files := map[string]string{harness: strings.Replace(text, field, added+field, 1)}
-	if p.isOld {
-		// Up to 0.5.0, a script finds the programs of its own tree in PATH, whatever LOCKCTL_BINARY says.
-		const builder, probe = "test/real/binaries.go", "test/lockctl/testdata/script/version.txtar"
-		files[builder] = read(t, real.Root(), builder)
-		must(t, os.WriteFile(filepath.Join(p.tree, probe), []byte(read(t, real.Root(), probe)), 0o644))
-	}
-	return []string{overlay(t, p.tree, files)}, nil
+	return []string{overlay(t, filepath.Join(p.tree, harness), strings.Replace(text, field, added+field, 1))}, nil
 }
 
-// prepareScenarios installs a release's clients. The Makefile has installed today's.
+// prepareScenarios installs the release's clients. The Makefile has installed today's.
 func prepareScenarios(t *testing.T, p pairing) (args, env []string) {
 	if os.Getenv("LOCKD_DRIVERS") == "" {
 		t.Skip("this test needs the installed clients: run 'make interop'")
@@ -120,29 +113,23 @@ func prepareScenarios(t *testing.T, p pairing) (args, env []string) {
 	if !p.isOld {
 		return nil, nil
 	}
-	const probe = "test/clients/version_test.go"
-	args = []string{overlay(t, p.tree, map[string]string{probe: read(t, real.Root(), probe)})}
 	if real.Long() { // the other clients take a minute to install
-		return args, []string{"LOCKD_DRIVERS=" + p.release.Drivers(t)}
+		return nil, []string{"LOCKD_DRIVERS=" + lastRelease.Drivers(t)}
 	}
 	drivers := filepath.Join(p.tree, "build", "clients")
 	execute(t, p.tree, "go", "build", "-o", drivers+"/driver", "test/clients/testdata/driver.go")
-	args = append(args, "-skip", "^TestAllClients/./^(Python|TypeScript|Java)$")
+	args = []string{"-skip", "^TestAllClients/./^(Python|TypeScript|Java)$"}
 	return args, []string{"LOCKD_DRIVERS=" + drivers}
 }
 
-// overlay returns the flag that makes go compile these texts in place of the tree's files.
-func overlay(t *testing.T, tree string, files map[string]string) string {
-	dir, replace := t.TempDir(), make(map[string]string)
-	for file, text := range files {
-		path := filepath.Join(dir, filepath.Base(file))
-		must(t, os.WriteFile(path, []byte(text), 0o644))
-		replace[filepath.Join(tree, file)] = path
-	}
-	text, err := json.Marshal(map[string]any{"Replace": replace})
+// overlay returns the flag that makes go compile text in place of file.
+func overlay(t *testing.T, file, text string) string {
+	dir := t.TempDir()
+	replacement, path := filepath.Join(dir, filepath.Base(file)), filepath.Join(dir, "overlay.json")
+	must(t, os.WriteFile(replacement, []byte(text), 0o644))
+	config, err := json.Marshal(map[string]any{"Replace": map[string]string{file: replacement}})
 	must(t, err)
-	path := filepath.Join(dir, "overlay.json")
-	must(t, os.WriteFile(path, text, 0o644))
+	must(t, os.WriteFile(path, config, 0o644))
 	return "-overlay=" + path
 }
 

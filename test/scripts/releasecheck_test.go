@@ -220,7 +220,8 @@ func TestAReleaseIsRefusedUntilBothHalvesOfCIHavePassed(t *testing.T) {
 	}
 }
 
-func TestAReleaseDeletesTheSavedResults(t *testing.T) {
+// newCloneWithVersions adds the files in which a release sets its version.
+func newCloneWithVersions(t *testing.T) clone {
 	c := newCloneAfterARelease(t)
 	const npm = "\"name\": \"lockd\"\n\"version\": \"0.2.0-dev\""
 	for file, text := range map[string]string{
@@ -235,15 +236,34 @@ func TestAReleaseDeletesTheSavedResults(t *testing.T) {
 		"docs/clients/go.md":                   "v0.1.0",
 		".git/bin/go":                          "#!/bin/sh",
 		".git/docs":                            "",
-		".git/build":                           "echo the release is committed; exit 1",
 	} {
 		c.write(file, text+"\n")
 	}
+	return c
+}
+
+func TestAReleaseDeletesTheSavedResults(t *testing.T) {
+	c := newCloneWithVersions(t)
+	c.write(".git/build", "echo the release is committed; exit 1")
 	c.succeeds("git add -A && git commit -q -m versions && make release-check SUITE=patch")
 	c.succeeds("scripts/release-check save && test -e .ci/passed.txt")
 	c.fails(`NO_SKIPS=1 PATH="$PWD/.git/bin:$PATH" scripts/release 0.1.1`, "the release is committed")
 	if got := c.succeeds("git log -1 --format=%s; git ls-tree --name-only HEAD:.ci"); got != "release: 0.1.1\nrun\n" {
 		t.Errorf("the last commit and its files in .ci are:\n%s", got)
+	}
+}
+
+func TestAReleaseDeletesTheDifferencesFromThePreviousOne(t *testing.T) {
+	const file, header = "test/interop/testdata/differences.txt", "#   == SUITE in PAIRING...\n"
+	c := newCloneWithVersions(t)
+	c.write(file, header+"== scripts in tests\n\n# A reason.\nrun_wait: refused\n")
+	c.write("test/e2e/testdata/make-sample.sh", "#!/bin/sh\nfill1() { :; }\n")
+	c.write("test/e2e/released_test.go", "var samples = {\n}\n")
+	c.write("test/real/releases.go", "var Releases = {\n}\n")
+	c.succeeds("git add -A && git commit -q -m versions && make release-check SUITE=patch")
+	c.succeeds(`NO_SKIPS=1 PATH="$PWD/.git/bin:$PATH" scripts/release 0.1.1`)
+	if got := c.succeeds("git show HEAD:" + file); got != header {
+		t.Errorf("after the release, %s is:\n%s", file, got)
 	}
 }
 
