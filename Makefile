@@ -259,7 +259,7 @@ bench-clients: build ## compare each client with the usual peer of its language;
 	cd bench/peers && ../../bin/peers/peers -peers etcd,zookeeper -workloads C1,C2,J1,J5 -clients 1,64,1024 \
 		-seconds 1.5 -java-warm-up 60s -title 'The speed of the clients' -markdown ../../docs/bench/clients.md $(PEERSFLAGS)
 
-compare-clients: ## print what got worse in the clients since the last release (root, 20 minutes; OLD=0.7.0, NEW=0.8.0: other builds; CASE=REGEXP: some cells)
+compare-clients: ## print what got worse in the clients since the last release (root, 20 minutes; OLD=VERSION, NEW=VERSION: other builds; CASE=REGEXP: some cells)
 	$(NEED_TOOLS)
 	test/clients/install.sh "$(CURDIR)/build/clients" --if-changed
 	cd test/clients && LOCKD_DRIVERS="$(CURDIR)/build/clients" $(TEST) -timeout 3h \

@@ -11,24 +11,8 @@ type acceptance struct {
 	reason string
 }
 
-// In 0.7.0, these three clients all gathered at the leader. Thousands of them lost their locks when it failed.
-var acceptances = []acceptance{
-	{
-		"0.7.0", ",follower-", "Python|TypeScript|Java",
-		map[figure]float64{leastLease: 3.5, lastGrant: 4, failedTries: 5, triesTime: 8, connections: 6},
-		"A third of the clients use each follower, so they notice when it fails.",
-	},
-	{
-		"0.7.0", "far-node,none", "Python|TypeScript|Java",
-		map[figure]float64{triesTime: 3, connections: 6},
-		"A client leaves a far follower only after seven slow requests.",
-	},
-	{
-		"0.7.0", "(long-links|slow-disks),leader-hung", "Python|TypeScript|Java",
-		map[figure]float64{leastLease: 1, lastGrant: 7},
-		"If the election takes over 2.5 s, a client leaves its follower, and may try the hung leader next.",
-	},
-}
+// acceptances lists what is deliberately worse than in the last release.
+var acceptances = []acceptance{}
 
 // findAcceptance returns the reason for which a value is accepted, or nothing.
 func findAcceptance(release string, c cell, s subject, value float64) (reason string) {
