@@ -20,7 +20,7 @@ export const freezeFacts = (freeze) => [
   fact("Ends", freeze.ends_at ? endOf(freeze) : "when it is removed"),
 ];
 
-// withoutStandIn removes the hold that stands for a freeze from the state of a lock. It is meant for older clients.
+// withoutStandIn removes the false hold that a node of 0.9.0 adds to the state of a frozen lock.
 export const withoutStandIn = (state) => ({ ...state, covered_by: state.covered_by?.filter((hold) => !hold.freeze) });
 
 export const askToFreeze = (ref) => askToSet({ ref }, {

@@ -30,17 +30,6 @@ export function timeLost({ ends_at }, end) {
     warning(`This shortens it by ${briefDuration(lostMS)}. It would have lasted until `, time(ends_at), ".");
 }
 
-// hasLevel2 reports whether the cluster takes hold_for, withdraw and the break of a request.
-export const hasLevel2 = (status) => status.level >= 2;
-// hasLevel3 reports whether it takes first, promote and extend.
-export const hasLevel3 = (status) => status.level >= 3;
-// hasLevel4 reports whether it takes freezes and lift.
-export const hasLevel4 = (status) => status.level >= 4;
-
-export const needsLevel4 = ({ level }) => [
-  `Freezes need level 4, and the cluster is at level ${level}. Upgrade all nodes, then run `,
-  h("code", {}, "lockctl upgrade finish"), ". "];
-
 export const mayHoldSomeTree = (access) =>
   Boolean(access?.allow.some((rule) => /^(admin$|(lock|break) (?!key:))/.test(rule)));
 
@@ -54,25 +43,25 @@ export const mayWithdraw = (request, access) => request.run_id.startsWith(runPre
 
 export const mayBreakSome = (access) => Boolean(access?.allow.some((rule) => /^(admin$|break (?!key:))/.test(rule)));
 
-export const askToHold = (name, status, access) => askForHold(status, access, {
+export const askToHold = (name, access) => askForHold(access, {
   title: "Take a tree lock", confirm: "Take it", names: { scope: "tree" }, end: "2h", isUrgent: true,
   facts: "No other run gets this reference or one below it. Keys are not covered.",
   nameField: refField(name),
   isNamed: Boolean(name),
 });
 
-export const askToRepair = (names, status, access) => askForHold(status, access, {
+export const askToRepair = (names, access) => askForHold(access, {
   title: ["Take ", path(names.ref), " out of service"], confirm: "Take it out", names, end: "", isUrgent: true,
   facts: "No job gets it until you release it.", reason: "out of service",
 });
 
 // askToBorrow needs an end: a hold without one would count as out of service.
-export const askToBorrow = (names, status, access) => askForHold(status, access, {
+export const askToBorrow = (names, access) => askForHold(access, {
   title: ["Borrow ", path(names.ref)], confirm: "Borrow it", names, end: "2h",
   facts: "No job gets it while you have it.", reason: "borrowed",
 });
 
-function askForHold(status, access, { title, confirm, facts, names, nameField, isNamed = true, reason, end, isUrgent }) {
+function askForHold(access, { title, confirm, facts, names, nameField, isNamed = true, reason, end, isUrgent }) {
   // The run id stays while the dialog is open, so that a second try after a lost response gets the same hold.
   const run_id = newID();
   ask({
@@ -80,20 +69,17 @@ function askForHold(status, access, { title, confirm, facts, names, nameField, i
     facts: [h("p", {}, facts,
       " Current holders finish first: the request waits for them for up to an hour, even if you ",
       "close this page."),
-    isUrgent && h("p", { class: "warn" }, "This is a lock, not a freeze. ", hasLevel4(status)
-      ? ["A freeze takes effect at once, and needs ", h("code", {}, "break"), " permission."]
-      : needsLevel4(status))],
+    isUrgent && h("p", { class: "warn" }, "This is a lock, not a freeze. A freeze takes effect at once, and needs ",
+      h("code", {}, "break"), " permission.")],
     fields: [
       nameField, reasonField("Your reason, for those who want the lock", isNamed, reason),
-      hasLevel2(status) ? choiceField("end", "It expires after", ends.filter(([span]) => span || isUrgent), end)
-        : h("p", {}, "It stays until it is released. An expiry needs ", h("code", {}, "lockctl upgrade finish"), "."),
-      isUrgent && (hasLevel3(status) && mayBreakSome(access)
+      choiceField("end", "It expires after", ends.filter(([span]) => span || isUrgent), end),
+      isUrgent && (mayBreakSome(access)
         ? checkField("first", "Go first, ahead of the requests that are already waiting", true)
         : h("p", { class: "warn" }, "Requests that are already waiting still run before it. Going first needs ",
-          hasLevel3(status) ? [h("code", {}, "break"), " permission"]
-            : h("code", {}, "lockctl upgrade finish"), ".")),
+          h("code", {}, "break"), " permission.")),
     ],
-    preview: async (values) => hasLevel4(status) && coveragePreview(values),
+    preview: coveragePreview,
     async act({ ref = names.ref, reason, end, first, anyway }) {
       if (nameField) await requireKnown(ref, anyway);
       const { result } = await send("POST", "locks/acquire", {
@@ -133,14 +119,14 @@ export function askToExtend({ ref }, hold) {
   });
 }
 
-export function askToWithdraw({ ref }, { run_id }, status) {
+export function askToWithdraw({ ref }, { run_id }) {
   ask({
     title: ["Stop waiting for ", path(ref), "?"],
     facts: h("p", {}, "The requests that wait behind yours move up."),
     confirm: "Stop waiting", gone: "This request was granted or has left the queue meanwhile.",
     async act() {
       // Without withdraw, the release also ends a hold that was granted meanwhile.
-      await send("POST", "locks/release", { ref, run_id, withdraw: hasLevel2(status) || undefined });
+      await send("POST", "locks/release", { ref, run_id, withdraw: true });
       return `Your request for ${ref} has left the queue.`;
     },
   });

@@ -7,7 +7,6 @@ import {
   ago, blockedUntil, briefDuration, commands, count, duration, hasEnded, joined, number, ownReason, path, program, sub,
   table, text, time, timeLeft,
 } from "./format.js";
-import { hasLevel4 } from "./hold.js";
 import { countBy, freezeLines, groupLine, pageOf, readInventory, resourceRow, stateTile } from "./inventory.js";
 import { readLastRuns, unfinishedRun } from "./last-run.js";
 import { remembered } from "./readers.js";
@@ -56,10 +55,10 @@ export function jobCounts(list) {
 export const jobsInBrief = (list, group) =>
   h("p", {}, h("a", { href: linkToGroup(group, "jobs") }, count(list.length, "job")), ": ", jobCounts(list));
 
-export async function jobs(status, access) {
+export async function jobs(access) {
   const { group, state, search } = Object.fromEntries(address());
   const { jobs: all } = await readInventory("list", access, group, search);
-  if (all.length === 0) return [groupLine(group, search), empty(search || group, status)];
+  if (all.length === 0) return [groupLine(group, search), empty(search || group)];
   await readLastRuns(all.filter(seemsWell));
   const worstFirst = states.flatMap((wanted) => all.filter((job) => stateOf(job) === wanted));
   const chosen = states.find(({ name }) => name === state);
@@ -74,11 +73,10 @@ export async function jobs(status, access) {
     table("Jobs", ["Name", "State", "Last success", "Took", "Next due"], [], rows, "jobs"), links];
 }
 
-const empty = (filter, status) => h("div", { class: "empty" },
+const empty = (filter) => h("div", { class: "empty" },
   h("h2", {}, filter ? ["No monitored job matches “", path(filter), "”"] : "No job that you may read is monitored"),
-  h("p", {}, "lockd notices a missed run only if you tell it how often the job must succeed",
-    !hasLevel4(status) && ". That needs level 4, so upgrade all nodes first", ":"),
-  commands(!hasLevel4(status) && "lockctl upgrade finish", "lockctl resource set jobs/backup --expect 26h"));
+  h("p", {}, "lockd notices a missed run only if you tell it how often the job must succeed:"),
+  commands("lockctl resource set jobs/backup --expect 26h"));
 
 async function readDurations(list) {
   const read = (job) => job.succeeded_at &&

@@ -23,11 +23,10 @@ export function orders() {
     h("a", { href: link({ order, skip: "" }), "aria-current": order === present && "true" }, label));
 }
 
-// readList returns nothing if the node has not caught up. Behind a balancer it may be too old for pools.
+// readList returns nothing if the node has not caught up.
 export function readList() {
   const { search, order, skip } = Object.fromEntries(address());
-  const read = (pools) => get("overview", { search, order, skip, pools, limit: pageSize });
-  return read(true).catch((error) => (error.code === "invalid_request" ? read() : Promise.reject(error))).catch((error) => {
+  return get("overview", { search, order, skip, pools: true, limit: pageSize }).catch((error) => {
     if (error.code !== "no_leader") throw error;
   });
 }

@@ -12,10 +12,7 @@ import {
 } from "./format.js";
 import { askToFreeze, askToMoveEnd, askToUnfreeze, freezeFacts, freezeInBrief, withoutStandIn } from "./freeze.js";
 import { graph } from "./graph.js";
-import {
-  askToExtend, askToHold, askToRelease, askToWithdraw, hasLevel2, hasLevel3, hasLevel4, mayRelease, mayWithdraw,
-  needsLevel4,
-} from "./hold.js";
+import { askToExtend, askToHold, askToRelease, askToWithdraw, mayRelease, mayWithdraw } from "./hold.js";
 import { readInventory } from "./inventory.js";
 import { jobsInBrief } from "./jobs.js";
 import { isKnown, mayRead } from "./names.js";
@@ -46,9 +43,8 @@ export async function lock(name, status, access) {
   const idle = unknown ? "unknown" : group?.jobs[0]?.ref === nameText(state) ? "not running" : "free";
   const holdActions = (hold) => [
     !consistency && mayRelease(hold, access) && button("primary", "Release …", () => askToRelease(name, hold)),
-    mayLock && hasLevel3(status) && mayRelease(hold, access) &&
-      button("plain", "Change expiry …", () => askToExtend(name, hold)),
-    mayBreak && hasLevel4(status) && !mayRelease(hold, access) && isLiftable(hold) &&
+    mayLock && mayRelease(hold, access) && button("plain", "Change expiry …", () => askToExtend(name, hold)),
+    mayBreak && !mayRelease(hold, access) && isLiftable(hold) &&
       button("primary", "Release …", () => askToLift(name, hold)),
     mayBreak && button("danger", "Break …", () => askToBreak(name, hold, state, references)),
   ];
@@ -57,14 +53,14 @@ export async function lock(name, status, access) {
     mayBreak && hold.min_hold_until &&
       h("div", { class: "actions" }, button("plain", "Unblock …", () => askToUnblock(name, hold, endings))));
   const leaveAction = (wait) => (!consistency && name.ref && mayWithdraw(wait, access)
-    ? button("plain", "Stop waiting …", () => askToWithdraw(name, wait, status))
-    : mayBreak && hasLevel2(status) && button("plain", "Take it out of the queue …", () => askToRemove(name, wait)));
+    ? button("plain", "Stop waiting …", () => askToWithdraw(name, wait))
+    : mayBreak && button("plain", "Take it out of the queue …", () => askToRemove(name, wait)));
   const waitAction = (wait) => [leaveAction(wait), " ",
-    mayBreak && hasLevel3(status) && !wait.first && !wait.promoted_by && !wait.through &&
+    mayBreak && !wait.first && !wait.promoted_by && !wait.through &&
       button("plain", "Promote …", () => askToPromote(name, wait))];
   return h("div", { "data-key": JSON.stringify(name) },
     title(state), h("div", { class: "title" }, sub(summary(state, references.length + frozenBelow.length, idle)),
-      hasLevel4(status) && h("a", { href: linkToTimeline(state) }, "Timeline")),
+      h("a", { href: linkToTimeline(state) }, "Timeline")),
     group && resourceLines(group, state.ref),
     isTreeOnly &&
       h("p", { class: "sub" }, "You may read only names below it, so this shows only its tree locks and freezes."),
@@ -80,9 +76,8 @@ export async function lock(name, status, access) {
     (after || state.next) && h("p", { class: "sub" }, joined(
       after && h("a", { href: link({ after: "" }) }, "Back to the first"), state.next && h("a", { href: link({ after: state.next }) }, "Show the next"))),
     mayLock && h("p", { class: "actions" },
-      mayBreak && hasLevel4(status) &&
-        button(false, state.freezes ? "Add a freeze …" : "Freeze …", () => askToFreeze(state.ref)),
-      !isTree && !state.freezes && button(false, "Take a tree lock …", () => askToHold(state.ref, status, access))),
+      mayBreak && button(false, state.freezes ? "Add a freeze …" : "Freeze …", () => askToFreeze(state.ref)),
+      !isTree && !state.freezes && button(false, "Take a tree lock …", () => askToHold(state.ref, access))),
     h("p", { class: "sub rights" }, missingRights(state, status, mayLock, mayBreak)),
     !after && await graph(state, consistency),
     lines("Frozen below", frozenBelow.slice(0, pageSize).map((freeze) => elsewhere(freeze, freezeInBrief(freeze)))),
@@ -189,13 +184,10 @@ function missingRights({ key, ref, holder_count, waiter_count }, status, mayLock
   const rule = (verb) => h("code", {}, `${verb} `, path(key ? `key:${key}` : ref));
   return [
     ref && !mayLock && ["For a tree lock, you need a rule such as ", rule("lock"), ". "],
-    ref && !mayBreak && hasLevel4(status) && ["To freeze or unfreeze it, you need ", rule("break"), ". "],
-    ref && mayBreak && !hasLevel4(status) && needsLevel4(status),
+    ref && !mayBreak && ["To freeze or unfreeze it, you need ", rule("break"), ". "],
     !mayBreak && holder_count + waiter_count > 0 &&
       ["To break a hold, unblock the name or take a waiter out of the queue, you need a rule such as ",
         rule("break"), "."],
-    mayBreak && waiter_count > 0 && !hasLevel2(status) &&
-      ["Taking a waiter out of the queue needs ", h("code", {}, "lockctl upgrade finish"), "."],
   ];
 }
 

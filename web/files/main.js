@@ -7,7 +7,7 @@ import { cluster, linkToNode, nodesDown, quorum, withoutLeader } from "./cluster
 import { byID, h, update } from "./dom.js";
 import { joined, nameText, path, plainPath, time } from "./format.js";
 import { askToFreeze } from "./freeze.js";
-import { askToHold, hasLevel4, mayBreakSome, mayHoldSomeTree } from "./hold.js";
+import { askToHold, mayBreakSome, mayHoldSomeTree } from "./hold.js";
 import { jobs } from "./jobs.js";
 import { list, orders, readList } from "./list.js";
 import { follow } from "./live.js";
@@ -81,7 +81,7 @@ function readViews(show) {
   };
   const other = new Map([
     ["losses", losses], ["resources", () => whenKnown().then(() => resources(state.status, state.access))],
-    ["jobs", () => whenKnown().then(() => jobs(state.status, state.access))],
+    ["jobs", () => whenKnown().then(() => jobs(state.access))],
     ["timeline", () => whenKnown().then(() => timeline((view) => show("list", view)))],
   ]).get(address().get("view"));
   if (other) {
@@ -120,7 +120,7 @@ function showHeader() {
       isLive ? "live" : h("b", { class: "warn" }, "not live")));
   }
   update("user", access && access.user !== "nobody" && [access.user, h("button", { class: "plain", onclick: signOut }, "Sign out")]);
-  const mayFreeze = status?.leader && hasLevel4(status) && mayBreakSome(access);
+  const mayFreeze = status?.leader && mayBreakSome(access);
   byID("freeze").hidden = !mayFreeze;
   byID("hold-tree").hidden = mayFreeze || !(status?.leader && mayHoldSomeTree(access));
   update("banner", notices(isUnreachable).map((notice) => notice && h("p", {}, notice)));
@@ -225,7 +225,7 @@ byID("login").onsubmit = (event) => {
 
 const suggestedRef = () => chosenName()?.ref ?? byID("search").value.trim();
 byID("freeze").onclick = () => askToFreeze(suggestedRef());
-byID("hold-tree").onclick = () => askToHold(suggestedRef(), state.status, state.access);
+byID("hold-tree").onclick = () => askToHold(suggestedRef(), state.access);
 // A dialog may have changed something, and the event about it may be late.
 byID("action").onclose = () => state.mustSignIn || refresh();
 

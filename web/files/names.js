@@ -25,7 +25,7 @@ const usedIn = ({ spans, ongoing = [] }) => refsOf([...ongoing, ...spans].filter
 const readSpans = (ref, limit, after) => get("timeline", { ref, scope: "tree", limit, after, consistency });
 
 // readCoverage returns the canonical form of a reference and the known names at and below it. isPartial means that
-// there may be more. It fails below level 4, and if the user may not read the whole tree.
+// there may be more. It fails if the user may not read the whole tree.
 export async function readCoverage(typed) {
   const { ref, endings } = await get("history", { ref: typed, consistency });
   const [stored, newest] = await Promise.all([

@@ -9,9 +9,7 @@ import {
   timeLeft,
 } from "./format.js";
 import { askToFreezeDevice, askToUnfreeze } from "./freeze.js";
-import {
-  askToBorrow, askToRelease, askToRepair, hasLevel4, mayBreakSome, mayHoldSomeTree, mayRelease,
-} from "./hold.js";
+import { askToBorrow, askToRelease, askToRepair, mayBreakSome, mayHoldSomeTree, mayRelease } from "./hold.js";
 import {
   countBy, freezeLines, groupLine, labelList, pageOf, readInventory, resourceRow, stateTile,
 } from "./inventory.js";
@@ -67,20 +65,20 @@ function row(resource, status, access) {
         hold.ends_at && `${timeLeft(hold.ends_at)} left`)),
       trackRecord(resource)),
     h("td", {}, labelList(resource)),
-    h("td", { class: "num" }, status.leader && actions(resource, hold, status, access)));
+    h("td", { class: "num" }, status.leader && actions(resource, hold, access)));
 }
 
-function actions({ ref, state, freezes = [] }, hold, status, access) {
+function actions({ ref, state, freezes = [] }, hold, access) {
   const button = (label, onclick) => onclick && h("button", { class: "plain", "data-key": label, onclick }, label);
   const name = { ref };
   const isHere = hold?.ref === ref && hold.run_id && !hold.session;
   const release = isHere && mayRelease(hold, access) && (() => askToRelease(name, hold));
-  const mayLift = isHere && hasLevel4(status) && mayBreakSome(access) && isLiftable(hold);
+  const mayLift = isHere && mayBreakSome(access) && isLiftable(hold);
   const lift = mayLift && (() => askToLift(name, hold, "back in service"));
-  const takeOutLabel = hasLevel4(status) && mayBreakSome(access) ? "Freeze" : "Take out of service";
-  const takeOut = mayHoldSomeTree(access) && button(takeOutLabel, () => askToTakeOut(name, status, access));
+  const takeOutLabel = mayBreakSome(access) ? "Freeze" : "Take out of service";
+  const takeOut = mayHoldSomeTree(access) && button(takeOutLabel, () => askToTakeOut(name, access));
   if (state !== "out_of_service") {
-    return takeOut && [button("Release", release) || button("Borrow", () => askToBorrow(name, status, access)),
+    return takeOut && [button("Release", release) || button("Borrow", () => askToBorrow(name, access)),
       " ", !release && button("Release", lift), " ", takeOut];
   }
   const freeze = freezes.find((other) => other.ref === ref);
@@ -90,11 +88,11 @@ function actions({ ref, state, freezes = [] }, hold, status, access) {
   return button("Release", release || lift) || button("Break", mayBreakSome(access) && takeAway);
 }
 
-// askToTakeOut falls back to a hold if the cluster or the user cannot freeze the resource.
-async function askToTakeOut(name, status, access) {
+// askToTakeOut falls back to a hold if the user cannot freeze the resource.
+async function askToTakeOut(name, access) {
   const { allowed } = await get("can", { ...name, verb: "break" }).catch(() => ({ allowed: mayBreakSome(access) }));
-  if (allowed && hasLevel4(status)) askToFreezeDevice(name);
-  else askToRepair(name, status, access);
+  if (allowed) askToFreezeDevice(name);
+  else askToRepair(name, access);
 }
 
 function waiter(wait) {

@@ -5,7 +5,6 @@ import { address, link, linkToLock, linkToTimeline, parseFilter } from "./addres
 import { alarm, unknownName } from "./coverage.js";
 import { byID, h, update } from "./dom.js";
 import { briefDuration, count, joined, number, path, plainPath, separated, sub, time } from "./format.js";
-import { hasLevel4 } from "./hold.js";
 import { readWith, resourceReader } from "./readers.js";
 import { columns, drawAxis, drawLane, drawQueue, legend, ticksOf } from "./timeline-drawing.js";
 import { folded, membersOf } from "./timeline-folding.js";
@@ -37,10 +36,6 @@ export async function timeline(status, access, show) {
   const view = wanted(), round = ++state.round;
   const message = (...children) => frame(view, null, h("p", {}, children));
   if (status.catching_up) return message("This node does not know the history yet.");
-  if (!hasLevel4(status)) {
-    return message(`The timeline needs level 4, and the cluster is at level ${status.level}. `,
-      "Upgrade all nodes, then run ", h("code", {}, "lockctl upgrade finish"), ".");
-  }
   const isNewRange = byID("timeline")?.dataset.range !== rangeID(view);
   if (isNewRange) {
     state.returnsFocus = byID("span")?.contains(document.activeElement);

@@ -1,14 +1,9 @@
 package browser
 
 import (
-	"archive/zip"
-	"os"
-	"path/filepath"
 	"testing"
 
 	"github.com/chromedp/chromedp/kb"
-
-	"lockd/test/real"
 )
 
 // signIn changes the user of the browser, and shows the fragment.
@@ -93,46 +88,6 @@ func TestLiftingTheHoldsOfAnotherUserIsNoLoss(t *testing.T) {
 	b.signIn(c, "dev", "lock lab", "view=resources")
 	b.confirm("Take out of service", "not a freeze.* needs break permission")
 	b.sees("#list tbody", "out of service lockd-page .* dev .* Release$")
-}
-
-// restoredAtLevel3 starts an open cluster from the backup that release 0.3.0 wrote.
-func restoredAtLevel3(t *testing.T) *cluster {
-	archive, err := zip.OpenReader("../../e2e/testdata/0.3.0.zip")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer archive.Close()
-	dir := t.TempDir()
-	if err := os.CopyFS(dir, archive); err != nil {
-		t.Fatal(err)
-	}
-	c := &cluster{real.New(t, binaries, 1), t}
-	c.Nodes[0].Command, c.Nodes[0].Args = "init", []string{"--from", filepath.Join(dir, "backup"), "--trust-clock"}
-	c.StartAll()
-	return c
-}
-
-func TestBelowLevel4ThePageSaysSoAndOffersLocks(t *testing.T) {
-	c, b := restoredAtLevel3(t), newBrowser(t)
-	c.post("/v1/thaw", `{"now":true}`)
-	c.post("/v1/resources/set", `{"ref":"shelf/tablet"}`)
-	b.open(c.Nodes[0].URL + "/#view=resources&group=shelf&ref=shelf")
-	const tooOld = "Freezes need level 4, and the cluster is at level 3.* lockctl upgrade finish"
-	b.sees(".rights", tooOld)
-	b.sees("#banner, .find button", "^Take a tree lock …$")
-	b.confirm("Take out of service", tooOld)
-	b.confirm("Release", "Release shelf/tablet")
-	b.clickOn("Take a tree lock")
-	b.sees("dialog", tooOld)
-	b.look("level-3")
-	b.press("audit" + kb.Enter)
-	b.sees("#lock", "Holder lockd-page .* Reason audit")
-	b.show("view=timeline")
-	b.sees("#timeline", "The timeline needs level 4, and the cluster is at level 3.* lockctl upgrade finish")
-	b.show("")
-	b.sees("#attention", "^Tree locks shelf and all below audit")
-	c.post("/v1/upgrade/finish", "{}")
-	b.sees(".find button", "^Freeze …$")
 }
 
 func TestThePageShowsBuildNumbers(t *testing.T) {
