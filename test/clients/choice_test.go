@@ -105,8 +105,7 @@ func (d *driver) clientAt(follower, leader *real.Node) (lock step, link *real.Pr
 		link = real.StartProxy(d.x.T, hostOf(follower))
 		lock = step{
 			Do: "lock", Client: fmt.Sprint(tries),
-			Config:  options{"addresses": []string{"http://" + link.Addr(), leader.URL}},
-			Options: options{"wait": 60}, // an old cluster refuses an endless wait, which takes further requests
+			Config: options{"addresses": []string{"http://" + link.Addr(), leader.URL}},
 		}
 		d.do(lock).want("held .*")
 		d.do(step{Do: "release"}).want("released")

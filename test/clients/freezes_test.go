@@ -1,11 +1,7 @@
 package clients
 
 import (
-	"bytes"
-	"io"
-	"net/http"
 	"os"
-	"sync/atomic"
 	"time"
 
 	"lockd/api"
@@ -18,26 +14,7 @@ func (x *trial) freeze(r api.FreezeSet) {
 	x.must(err)
 }
 
-// refuseOuterRuns lets the next drivers get the stored problem, if there is one, when they name an outer run.
-func (x *trial) refuseOuterRuns(with *atomic.Pointer[api.Problem]) {
-	x.useProxy(func(node http.Handler, w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body) // the node refuses a part
-		r.Body = io.NopCloser(bytes.NewReader(body))
-		problem := with.Load()
-		if problem == nil || !bytes.Contains(body, []byte("outer_run_id")) {
-			withoutStream(node, w, r)
-			return
-		}
-		text, _ := api.Marshal(problem) // the driver reports a broken response
-		w.Header().Set(api.HeaderNode, "old")
-		w.WriteHeader(http.StatusBadRequest)
-		_, _ = w.Write(text)
-	})
-}
-
 func passesFreezes(x *trial) {
-	var tooOld atomic.Pointer[api.Problem]
-	x.refuseOuterRuns(&tooOld)
 	d := x.console()
 	try := func(ref string, with options) *driver {
 		with["wait"], with["reason"] = 0, "INC-7"
@@ -51,22 +28,13 @@ func passesFreezes(x *trial) {
 	d.do(step{Do: "stops"}).want("stops " + both)
 	d.do(step{Do: "freezes", Names: []any{name, name + "/x"}, Options: options{"wait": 0}}).want("freezes " + both)
 	try(name, options{}).
-		wantOccupied(`.*prod is frozen: no deploys \(since 2.*, until 2.*; prod/db is frozen: moving.*`)
-	try(name, options{"through": "prod"}).wantOccupied(".*prod/db is frozen: moving disks .since 2.*")
-	try("prod", options{"through": "prod", "tree": true}).wantOccupied(".*prod/db is frozen.*")
+		want(`refused occupied .*prod is frozen: no deploys \(since 2.*, until 2.*; prod/db is frozen: moving.*`)
+	try(name, options{"through": "prod"}).want("refused occupied .*prod/db is frozen: moving disks .since 2.*")
+	try("prod", options{"through": "prod", "tree": true}).want("refused occupied .*prod/db is frozen.*")
 	try(name, options{"through": []string{"prod", name}}).want("held .*")
-	try("prod/cache", options{"outer_run_id": "another"}).wantOccupied(".*frozen.*")
+	try("prod/cache", options{"outer_run_id": "another"}).want("refused occupied .*frozen.*")
 	try("prod/cache", options{"outer_run_id": "deploy"}).want("held .*")
 	x.must(deploy.Release(x.Context()))
-
-	tooOld.Store(api.NewProblem(api.CodeInvalidRequest, `field "outer_run_id" is unknown; leave it out`))
-	try("old/node", options{"outer_run_id": "deploy"}).want("held .*")
-	belowLevel := api.NewProblem(api.CodeInvalidRequest, "finish the upgrade")
-	belowLevel.Level, belowLevel.Field = 4, "outer_run_id"
-	tooOld.Store(belowLevel)
-	d.do(step{Do: "lock", Key: true, Options: options{"outer_run_id": "deploy"}}).want("held .*")
-	tooOld.Store(api.NewProblem(api.CodeInvalidRequest, "something else"))
-	d.do(step{Do: "lock", Key: true, Options: options{"outer_run_id": "deploy"}}).want("refused invalid_request .*")
 }
 
 // leavesFailureKept gives up a retry behind a repair, behind a freeze, and while its grant is on the way.
@@ -76,7 +44,7 @@ func leavesFailureKept(x *trial) {
 	d.do(step{Do: "lock", Lock: "other", Names: []any{"other"}}).want("held .*") // so that a shared session stays
 	d.do(step{Do: "fail", Options: options{"run_id": "v42", "keep_on_failure": 600, "reason": "build 7"}}).want("thrown")
 	d.do(step{Do: "lock", Options: options{"wait": 0}}).
-		wantOccupied(`.*: build 7 \(kept after a failure: .*no space left é+\).*`)
+		want(`refused occupied .*: build 7 \(kept after a failure: .*no space left é+\).*`)
 
 	retry := step{Do: "lock", Options: options{"run_id": "v42"}}
 	giveUp := func(holders int) {

@@ -227,15 +227,3 @@ func TestJavaClosesItsSessionWithTheRelease(t *testing.T) {
 	x.must(err)
 	d.do(step{Do: "release"}).want("lost .*")
 }
-
-func TestJavaClosesItsSessionAtANodeThatKnowsNoClose(t *testing.T) {
-	x := javaTrial(t, false)
-	x.rewrite(func(body string) string { return strings.Replace(body, `"close"`, `"unknown"`, 1) })
-	x.hold(job{}).tell("release").want("released")
-	x.awaitNoSessions()
-	history, err := x.admin.History(x.Context(), api.Name{Ref: name})
-	x.must(err)
-	if len(history.Endings) != 1 || history.Endings[0].End != api.WasReleased {
-		x.Errorf("the history is %+v", history)
-	}
-}

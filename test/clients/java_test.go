@@ -29,12 +29,6 @@ func (x *trial) rewrite(change func(body string) string) {
 	})
 }
 
-func TestJavaLocksAtANodeThatKnowsNoReservations(t *testing.T) {
-	x := javaTrial(t, false)
-	x.rewrite(func(body string) string { return strings.Replace(body, `"reserve"`, `"unknown"`, 1) })
-	x.hold(job{Wait: new(0.0)})
-}
-
 // Before each acquire that would open a reserved session, the proxy cancels the reservation.
 func TestJavaTriesAgainAfterAFailedReservation(t *testing.T) {
 	x := javaTrial(t, false)

@@ -1,7 +1,9 @@
 package clients
 
 import (
+	"bytes"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"regexp"
@@ -18,23 +20,23 @@ import (
 type wrongValue struct {
 	option string
 	values []any
-	// wasRefused says that version 0.1.0 passed on the server's refusal, which programs may catch.
-	wasRefused bool
+	// isRefusal says that the error is the refusal invalid_request, as if the cluster had sent it.
+	isRefusal bool
 	// isUntyped says that Go's types rule the values out. So do Java's, except for -1.
 	isUntyped bool
 }
 
 var wrongValues = []wrongValue{
 	{option: "limit", values: []any{0}},
-	{option: "limit", values: []any{10_001}, wasRefused: true},
-	{option: "limit", values: []any{-1, 1.5, "2", true}, wasRefused: true, isUntyped: true},
+	{option: "limit", values: []any{10_001}, isRefusal: true},
+	{option: "limit", values: []any{-1, 1.5, "2", true}, isRefusal: true, isUntyped: true},
 	{option: "limit", values: []any{"NaN", "Infinity"}, isUntyped: true},
 	{option: "any", values: []any{0, 2}},
 	{option: "any", values: []any{-1, 0.5, "1", true, "NaN"}, isUntyped: true},
 	{option: "wait", values: []any{-1, -0.001}},
 	{option: "wait", values: []any{"NaN", "-Infinity", "5", true, []int{1}}, isUntyped: true},
 	{option: "min_hold", values: []any{-1}},
-	{option: "min_hold", values: []any{86_401}, wasRefused: true},
+	{option: "min_hold", values: []any{86_401}, isRefusal: true},
 	{option: "min_hold", values: []any{"NaN", "Infinity", "5", true}, isUntyped: true},
 	{option: "ttl", values: []any{-1, 0.5, 86_401}},
 	{option: "ttl", values: []any{"NaN", "Infinity", "15", true}, isUntyped: true},
@@ -43,8 +45,8 @@ var wrongValues = []wrongValue{
 	{option: "timeout", values: []any{-1, "NaN", "5"}, isUntyped: true},
 	{option: "shared", values: []any{"false"}, isUntyped: true},
 	{option: "tree", values: []any{"no"}, isUntyped: true},
-	{option: "reason", values: []any{5}, wasRefused: true, isUntyped: true},
-	{option: "run_id", values: []any{5}, wasRefused: true, isUntyped: true},
+	{option: "reason", values: []any{5}, isRefusal: true, isUntyped: true},
+	{option: "run_id", values: []any{5}, isRefusal: true, isUntyped: true},
 }
 
 func checksValues(x *trial) {
@@ -82,7 +84,7 @@ func checksValues(x *trial) {
 				s.Config, s.Options = s.Options, nil
 			}
 			kind := invalid
-			if wrong.wasRefused {
+			if wrong.isRefusal {
 				kind = refused
 			}
 			refuses(s, kind+strings.Replace(wrong.option, "_", ".?", 1))
@@ -106,7 +108,7 @@ func checksValues(x *trial) {
 	if !refusesLimit0 {
 		d.do(step{Do: "lock", Names: []any{"unlimited"}, Options: options{"limit": 0}}).want("held .*")
 	}
-	// The ends of each range are legal, and so is a wait beyond the server's 24 hours.
+	// The ends of each range are legal.
 	d.do(step{Do: "lock", Key: true, Client: "ends", Config: options{"ttl": 86_400, "lock_delay": 60},
 		Options: options{"limit": 10_000, "min_hold": 86_400, "wait": 0.0001}}).want("held .*")
 	d.do(step{Do: "lock", Options: options{"wait": 86_400, "min_hold": 0}}).want("held .*")
@@ -174,6 +176,36 @@ func explainsRefusals(x *trial) {
 	x.start(job{})
 	x.await(1, 1)
 	explains(step{}, name, "queue|wait.* (ahead|before|first|earlier)|earlier request")
+}
+
+// passesOnLevelRefusal has a proxy refuse one field after the other, as a cluster does until its upgrade is finished.
+// A client must not ask again without the field, because the lock would be weaker than its caller thinks.
+func passesOnLevelRefusal(x *trial) {
+	var refusal atomic.Pointer[api.Problem]
+	x.useProxy(func(node http.Handler, w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body) // the node refuses a part
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		problem := refusal.Load()
+		if problem == nil || !bytes.Contains(body, []byte(`"`+problem.Field+`"`)) {
+			withoutStream(node, w, r)
+			return
+		}
+		text, _ := api.Marshal(problem) // the driver reports a broken response
+		w.Header().Set(api.HeaderNode, "proxy")
+		w.WriteHeader(http.StatusBadRequest)
+		_, _ = w.Write(text)
+	})
+	d := x.console()
+	for field, with := range map[string]options{
+		"outer_run_id": {"outer_run_id": "deploy"}, "limit": {"limit": 2}, "until_success": untilSuccess,
+	} {
+		detail := field + " needs level 6, and the cluster is at level 5; finish the upgrade"
+		problem := api.NewProblem(api.CodeInvalidRequest, detail)
+		problem.Level, problem.Field = 6, field
+		refusal.Store(problem)
+		d.do(step{Do: "lock", Options: with}).want("refused invalid_request .*" + detail + ".*")
+		x.await(0, 0)
+	}
 }
 
 func tellsHolders(x *trial) {

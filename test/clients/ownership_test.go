@@ -14,7 +14,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"lockd/api"
 	"lockd/client"
 	"lockd/test/badnode"
 )
@@ -253,51 +252,6 @@ func survivesFailedReservation(x *trial) {
 		run.lock(owner, "second", claim{names: []string{name}, options: options{"wait": 0}})
 		d.do(step{Do: "check", Lock: "first"}).want("valid 2")
 	}
-}
-
-// worksAtLevel1 has a proxy refuse the fields that need level 2.
-func worksAtLevel1(x *trial) {
-	newField := regexp.MustCompile(`"(withdraw|limit|any|failure|keep_on_failure)"`)
-	x.useProxy(func(node http.Handler, w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body) // the node refuses a part
-		if field := newField.Find(body); field != nil {
-			detail := fmt.Sprintf("field %s is unknown; leave it out or correct its name", field)
-			text, _ := api.Marshal(api.NewProblem(api.CodeInvalidRequest, detail)) // a driver reports a bad body
-			w.Header().Set(api.HeaderNode, "old")
-			w.WriteHeader(http.StatusBadRequest)
-			_, _ = w.Write(text)
-			return
-		}
-		r.Body = io.NopCloser(bytes.NewReader(body))
-		withoutStream(node, w, r)
-	})
-	reader, d := x.occupy(name, client.Shared()), x.console()
-	run := &ownRun{d: d, id: "job", about: "level 1", claims: map[string]claim{}}
-	run.lock("one", "first", shared(name))
-	d.do(run.step("two", "second", exclusive(name)))
-	x.await(2, 1)
-	d.signal(os.Interrupt)
-	d.want("cancelled")
-	x.Await(patience, "the upgrade has left the queue", func() bool {
-		state, err := x.admin.LockGet(x.Context(), name)
-		return err == nil && len(state.Waiters) == 0
-	})
-	x.must(reader.Release(x.Context()))
-	run.verify(200 * time.Millisecond)
-
-	d.do(step{Do: "lock", Names: []any{"one"}, Options: options{"limit": 1}}).want("held .*")
-	d.do(step{Do: "lock", Names: pool, Options: options{"any": 1}}).want("refused invalid_request .*")
-	keeping := options{"keep_on_failure": 60, "limit": 2}
-	d.do(step{Do: "lock", Names: []any{"kept"}, Options: keeping}).want("refused invalid_request .*")
-	d.do(step{Do: "fail", Names: []any{"failed"}}).want("thrown")
-	x.must(x.occupy("failed", client.NoWait()).Release(x.Context()))
-	limited := step{Do: "lock", Names: []any{"two"}, Options: options{"limit": 2, "wait": 0}}
-	if x.language == "Python" || x.language == "Java" { // the other two ignored a limit in version 0.1.0
-		d.do(limited).want("refused invalid_request .*")
-		return
-	}
-	d.do(limited).want("held .*")
-	d.do(limited).want("refused occupied .*")
 }
 
 // ownRun is a run with several lock objects in one driver.

@@ -32,20 +32,19 @@ func (d *driver) wantRefs(lock string, names []any, with options, want string) {
 func limitsReferences(x *trial) {
 	tree, d := x.occupy("prod", client.Tree()), x.console()
 	try := step{Do: "lock", Options: options{"limit": 2, "wait": 0}}
-	d.do(try).wantOccupied(".*tree.*")
+	d.do(try).want("refused occupied .*tree.*")
 	d.do(step{Do: "lock", Lock: "first", Options: options{"limit": 2}})
 	x.await(0, 1)
 	x.must(tree.Release(x.Context()))
 	d.want("held .*")
 
 	d.wantRefs("second", []any{"prod/web", name}, options{"limit": 2, "run_id": "r"}, "slot 1 of prod/db=1 prod/web=0")
-	d.do(try).wantOccupied(".*held by.*")
+	d.do(try).want("refused occupied .*held by.*")
 	d.wantRefs("again", nil, options{"limit": 2, "run_id": "r"}, "slot 1 of prod/db=1")
 	d.do(step{Do: "release", Lock: "first"}).want("released")
 	d.wantRefs("third", nil, options{"limit": 2}, "slot 0 of prod/db=0")
 }
 
-// limitsSharedLocks sets no limit on the wait. An old cluster refuses that wait, and the client must keep the limit.
 func limitsSharedLocks(x *trial) {
 	d, two := x.console(), options{"shared": true, "limit": 2}
 	d.wantRefs("first", nil, two, "slot 0 of prod/db=0")
@@ -67,7 +66,7 @@ func locksFromPool(x *trial) {
 	_, err := x.admin.LockAcquire(x.Context(), api.LockAcquire{Ref: "prod/a", RunID: "repair"})
 	x.must(err)
 	d.wantRefs("two", pool, options{"any": 2}, "slot 0 of prod/b=0 prod/db=0")
-	d.do(step{Do: "lock", Names: pool, Options: options{"any": 1, "wait": 0}}).wantOccupied(".*repair.*")
+	d.do(step{Do: "lock", Names: pool, Options: options{"any": 1, "wait": 0}}).want("refused occupied .*repair.*")
 	x.breakLock()
 	x.Await(patience, "the holder knows of the break", func() bool {
 		return strings.HasPrefix(d.do(step{Do: "check", Lock: "two"}).next(), "lost")

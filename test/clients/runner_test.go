@@ -197,12 +197,6 @@ func (d *driver) want(pattern string) {
 	}
 }
 
-// wantOccupied is want for a refusal.
-func (d *driver) wantOccupied(explanation string) {
-	d.x.Helper()
-	d.want("refused occupied " + explanation)
-}
-
 func (d *driver) tell(line string) *driver {
 	_, err := fmt.Fprintln(d.in, line)
 	d.x.must(err)

@@ -1,15 +1,10 @@
 package clients
 
 import (
-	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
-	"testing"
 	"time"
 
 	"lockd/api"
-	"lockd/test/real"
 )
 
 var untilSuccess = options{"min_hold": 3600, "until_success": true, "wait": 0}
@@ -100,7 +95,7 @@ func reportsNoOutcomeOfItsOwn(x *trial) {
 }
 
 // A client can only guess that a block without an error was cancelled.
-func liftsFailureAsBefore(x *trial) {
+func liftsFailureAfterRetry(x *trial) {
 	d := x.console()
 	d.do(step{Do: "work", End: "cancel", Options: options{"run_id": "v42", "keep_on_failure": 600}}).want("ended")
 	strict := options{"run_id": "v42", "min_hold": 3600, "until_success": true}
@@ -118,43 +113,4 @@ func liftsFailureAsBefore(x *trial) {
 	x.Await(patience, "the hold is kept", func() bool { return x.await(1, 0).Holders[0].Kept })
 	d.do(step{Do: "work", End: "trap", Options: options{"run_id": "v43"}}).want("ended")
 	x.await(0, 0)
-}
-
-// Each release serves first with its own program, and then with today's at the same level.
-func TestAllClientsReleaseUnfinishedWorkBelowLevel4(t *testing.T) {
-	needDrivers(t)
-	t.Parallel()
-	for _, release := range real.Releases[1:3] { // without and with the field "failure"
-		dir := t.TempDir()
-		program := filepath.Join(dir, "lockd")
-		build := exec.Command("go", "build", "-C", release.Source(t), "-o", program, "./cmd/lockd")
-		if out, err := build.CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
-		x := &trial{T: t, Cluster: real.Start(t, real.Binaries(dir), 1)}
-		releasesUnfinishedWork(x, release.Version, release.Level)
-		x.Nodes[0].Stop()
-		x.must(os.Remove(program))
-		x.must(os.Symlink(filepath.Join(string(binaries), "lockd"), program))
-		x.StartAll()
-		releasesUnfinishedWork(x, fmt.Sprint("level ", release.Level), release.Level)
-	}
-}
-
-func releasesUnfinishedWork(old *trial, title string, level uint32) {
-	env := []string{"PYTHONPATH=site", "LOCKD_ADDR=" + old.URLs()}
-	for _, language := range languages {
-		old.T.Run(title+"/"+language.name, func(t *testing.T) {
-			d := (&trial{T: t, Cluster: old.Cluster, command: language.command, env: env}).console()
-			d.do(step{Do: "lock", Options: untilSuccess}).
-				want("(?i)refused invalid_request .*until_?success.*upgrade.*")
-			d.do(step{Do: "work", End: "cancel", Options: options{"run_id": "one"}}).want("ended")
-			d.do(step{Do: "lock"}).want("held .*")
-			if level == 3 {
-				d.do(step{Do: "previous"}).want("previous one .*")
-			}
-			d.do(step{Do: "abandon"}).want("released")
-			d.do(step{Do: "work", End: "return"}).want("ended")
-		})
-	}
 }

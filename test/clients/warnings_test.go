@@ -1,7 +1,6 @@
 package clients
 
 import (
-	"bytes"
 	"io"
 	"net/http"
 	"os"
@@ -72,7 +71,7 @@ func warnsOfAnUnconfirmedSuccess(x *trial, count func(string) int) {
 	x.Await(patience, "the client warns", func() bool { return count("has not confirmed the success of "+name) == 1 })
 }
 
-// The proxy refuses one release for a reason other than the cluster's level.
+// The proxy refuses one release.
 func keepsOutcomeAfterARefusal(x *trial, count func(string) int) {
 	x.track()
 	var hasRefused atomic.Bool
@@ -91,22 +90,7 @@ func keepsOutcomeAfterARefusal(x *trial, count func(string) int) {
 	}
 }
 
-func TestNodeKeepsALimitAfterAnUnrelatedRefusal(t *testing.T) {
-	needDrivers(t)
-	t.Parallel()
-	x := newTrial(t, []string{"node", "driver.mjs"}, false)
-	x.useProxy(func(node http.Handler, w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body) // the node refuses a part
-		r.Body = io.NopCloser(bytes.NewReader(body))
-		if bytes.Contains(body, []byte(`"limit"`)) {
-			makeInvalid(r)
-		}
-		withoutStream(node, w, r)
-	})
-	x.console().do(step{Do: "lock", Options: options{"limit": 2}}).want("refused invalid_request .*")
-}
-
-// makeInvalid changes a request so that the node refuses it without naming a level or a new field.
+// makeInvalid changes a request so that the node refuses it.
 func makeInvalid(r *http.Request) {
 	r.Body, r.ContentLength = io.NopCloser(strings.NewReader("{}")), 2
 }
