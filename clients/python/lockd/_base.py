@@ -206,7 +206,7 @@ class _BaseLock:
         return SUCCESS if outcome is CANCELLED and self._is_plain_retry() else outcome
 
     def _is_plain_retry(self) -> bool:
-        """Programs written for version 0.3.0 rely on a retry without a failure to lift the kept hold."""
+        """Reports whether the lock is a retry that lifts its run's kept hold unless it reports a failure."""
         is_retry = (self.previous_failure or self.previous or {}).get("run_id") == self.run_id
         return is_retry and "until_success" not in self._claim.request.fields
 

@@ -21,10 +21,9 @@ from ._fork import forgetters, inherited, notice_fork
 from ._http import close_idle
 from ._limits import ATTEMPT, Limit, Overdue, Retry, Slot, Slots
 from ._loop import sleep
-from ._options import DAY, MAX_WAIT, Request, Settings, duration
+from ._options import MAX_WAIT, Request, Settings, duration
 from ._outcome import CANCELLED
 from ._query import Holder, read_holders
-from ._refusal import is_too_old_for, lacks_long_waits
 from ._session import Claim, Session
 from ._watch import watch
 from ._worker import CRASHED, LINGER, TICK, calling_thread, settle, worker
@@ -35,7 +34,6 @@ OUTAGE_WAIT = 0.5  # how long a close or the exit waits during an outage, if it 
 CLOSE_WAIT = 2.0  # how long `close` waits for running blocks
 CLOSE_GRACE = 60.0  # how long those keep their locks
 MAX_STARTING = 64  # acquires that are not yet queued, decided or refused as overloaded
-OLD_WAITS_FOR = 60.0  # how long requests wait for at most a day after the cluster has refused more
 MAX_ACQUIRES = 900  # in one session; the cluster remembers 1024 gaps between the seqs that are done
 MAX_UNUSED_SESSIONS = 8  # of all clients together
 CLOSED = "the client is closed"
@@ -55,20 +53,11 @@ class Ticket:
         self.claim: Claim | None = None
         self.error: Error | None = None  # the call's own failure, after which there is nothing to give up
 
-    def drop_refused_outer_run(self, error: Error) -> bool:
-        """Leaves the outer run out if the cluster is too old for it, and so has no freezes. Reports whether it did."""
-        is_refused = isinstance(error, Refused) and is_too_old_for("outer_run_id", error.problem)
-        if not is_refused or not self.request.fields.get("outer_run_id"):
-            return False
-        self.request = self.request._replace(fields={**self.request.fields, "outer_run_id": None})
-        return True
-
 
 class Core:
     def __init__(self, cluster: Cluster, settings: Settings, life: object) -> None:
         self.cluster, self.settings, self.pid = cluster, settings, os.getpid()
         self.life = life
-        self._old_waits_until = 0.0
         self.is_closed = False
         self._caller = Caller(cluster)
         self._starting = Slots(MAX_STARTING)
@@ -111,9 +100,6 @@ class Core:
                     ending = self._end(claim)
                     if claim.session and claim.session.is_gone and any(rival.tokens for rival in rivals(claim)):
                         await settle(ending)  # the run's other locks must know of a loss before the call returns
-                    is_changed = ticket.drop_refused_outer_run(error) or self._drop_refused_wait(error)
-                    if is_changed:
-                        continue
                     self._raise_if_final(claim, error, deadline)
                     late_attempts += now() >= deadline
                     if late_attempts > 2:
@@ -134,13 +120,6 @@ class Core:
         finally:
             self._calls.discard(limit)
 
-    def _drop_refused_wait(self, error: Error) -> bool:
-        """Shortens the next waits if the cluster is too old for a long one. Reports whether it did."""
-        if not isinstance(error, Refused) or not lacks_long_waits(error.problem):
-            return False
-        self._old_waits_until = now() + OLD_WAITS_FOR
-        return True
-
     def _note_outage(self, error: Error) -> None:
         if isinstance(error, Unavailable):
             self._caller.is_in_outage = True
@@ -155,8 +134,8 @@ class Core:
                 raise claim.loss() if isinstance(error, Retry) else error
             return
         if isinstance(error, Refused) and error.code == "occupied":
-            waited_most = problem.get("waited_ms", 0) >= DAY * 1000 / 2 and "withdrawn" not in problem
-            if waited_most and claim.request.wait > DAY and now() < deadline and not claim.request.latest:
+            waited_most = problem.get("waited_ms", 0) >= MAX_WAIT * 1000 / 2 and "withdrawn" not in problem
+            if waited_most and claim.request.wait > MAX_WAIT and now() < deadline and not claim.request.latest:
                 return
         raise error
 
@@ -191,8 +170,7 @@ class Core:
             if failure := session.opening.result():
                 raise failure
             left = deadline - now()
-            longest = DAY if now() < self._old_waits_until else MAX_WAIT
-            body = {**request.fields, "run_id": claim.run_id, "wait": duration(min(left, longest)),
+            body = {**request.fields, "run_id": claim.run_id, "wait": duration(min(left, MAX_WAIT)),
                     "latest": request.latest and left > 0, "open": session.to_open}
             claim.call = Call("POST", request.path + "/acquire", limit, body, on_queued=on_queued,
                               on_overloaded=slot.leave)

@@ -14,7 +14,7 @@ from typing import Any, Collection, NamedTuple, NoReturn, Sequence
 
 from ._errors import Invalid, InvalidType
 
-DAY = 24 * 3600.0  # the longest TTL and min_hold that the cluster accepts, and below level 5 the longest wait
+DAY = 24 * 3600.0  # the longest TTL and min_hold that the cluster accepts
 MAX_LOCK_DELAY = 60.0
 MAX_KEEP = 365 * DAY
 MAX_WAIT = 366 * DAY
@@ -127,7 +127,7 @@ def for_refs(refs: Sequence[str], shared: bool, tree: bool, limit: int | None, a
     fields: dict[str, Any] = {}
     if limit is not None and (most_holders := count("limit", limit, MAX_LIMIT)) > 1:
         strength["mode"], fields["limit"] = "shared", most_holders
-    elif limit is not None and shared:  # else it is a plain lock, which a cluster at level 1 grants, too
+    elif limit is not None and shared:  # else it is a plain lock
         refuse("limit", "above 1 for a shared lock", limit)
     if len(refs) == 1 and (any_of is None or where is not None):
         fields.update(strength, ref=name("each of refs", refs[0]))

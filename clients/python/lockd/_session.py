@@ -20,7 +20,6 @@ from ._loop import sleep
 from ._options import Request, Settings, duration
 from ._outcome import CANCELLED, Outcome
 from ._query import read_all
-from ._refusal import is_below_level
 from ._seqs import Seqs
 from ._worker import CLOCK_TICK, settle, warn, worker
 
@@ -180,8 +179,9 @@ class Session:
         program = os.path.basename(sys.argv[0]) if getattr(sys, "argv", None) else ""
         client = {"name": printable(program), "host": printable(socket.gethostname()), "pid": os.getpid()}
         body = {"ttl": duration(self.ttl), "lock_delay": duration(self._settings.lock_delay), "client": client}
+        opening = Call("POST", "/v1/sessions", self._open_limit, {**body, "reserve": reserve})
         try:
-            answer = await self._ask_for_session(body, reserve)
+            answer = await self.caller.call(opening)
             self.id, self.ttl = answer.body["id"], answer.body["ttl_ms"] / 1000
             if answer.body.get("reserved"):  # its TTL begins later
                 self.to_open = {name: value for name, value in body.items() if value}
@@ -196,14 +196,6 @@ class Session:
         if not self._why_over:
             self._tasks = [self.caller.spawn(self._keep_alive()), self.caller.spawn(self._expire())]
         return None
-
-    async def _ask_for_session(self, body: dict[str, Any], reserve: bool) -> Answer:
-        try:
-            return await self.caller.call(Call("POST", "/v1/sessions", self._open_limit, {**body, "reserve": reserve}))
-        except Refused as refusal:
-            if reserve and refusal.code == "invalid_request":  # the node is older than reservations
-                return await self._ask_for_session(body, False)
-            raise
 
     async def _send_keepalive(self, limit: Limit) -> Answer:
         return await self.caller.call(Call("POST", f"/v1/sessions/{self.id}/keepalive", limit, is_keepalive=True,
@@ -318,7 +310,7 @@ class Session:
     async def recall(self, claim: Claim, limit: Limit) -> list[dict[str, Any]]:
         """Ends an acquire whose outcome is unknown, and returns the holds that it has got. It releases nothing.
 
-        It raises Error if the outcome stays unknown, as it does for a waiting request at level 1.
+        It raises Error if the outcome stays unknown, as it does for a request that waits for a key.
         """
         kind, names = claim.request.kind, claim.request.names
         if self.why_over():
@@ -373,23 +365,10 @@ class Session:
         sessions = {hold[kind]: hold.get("session") for hold in run["holds"] if kind in hold}
         if not self._is_waiting(claim, run):
             return tuple(name for name in names if sessions.get(name) == self.id)
-        with suppress(Refused):  # for a key, and at level 1
+        with suppress(Refused):  # for a key
             await self._release_nothing(claim, {"withdraw": True}, self._cleanup_limit())
             return await self._names_to_withdraw(claim)  # it may have been granted since the read
-        if own := tuple(name for name in names if sessions.get(name, self.id) == self.id):
-            return own
-        # The request would strengthen holds of another session. Move it to a new session, and close that.
-        spare = Session(self.caller, self._settings)
-        try:
-            await self.caller.wait(spare.opening, self._cleanup_limit())
-            body = {**(claim.call.body or {}), "open": None} if claim.call else None
-            move = Call("POST", claim.request.path + "/acquire", self._cleanup_limit(), body)
-            move.on_queued = lambda: move.limit.abort(Retry())
-            with suppress(Retry, Refused):
-                await spare.command(move)
-        finally:
-            await settle(spare.close())
-        return await self._names_to_withdraw(claim)
+        return tuple(name for name in names if sessions.get(name, self.id) == self.id)
 
     async def _give_back(self, claim: Claim, holds: Collection[tuple[str, int]]) -> bool:
         """Sends a release for as long as the session lives. It returns false if the run lacks one of the holds."""
@@ -407,12 +386,7 @@ class Session:
                                         is_cleanup=True))
                 return True
             except Error as error:
-                problem = error.problem if isinstance(error, Refused) else {}
-                if is_below_level(4, problem) and body.pop("unfinished", False):
-                    continue
-                if is_below_level(3, problem) and body.pop("failure", ""):
-                    continue
-                if problem.get("status") in (400, 404, 409):
+                if isinstance(error, Refused) and error.problem.get("status") in (400, 404, 409):
                     return False
                 failure = error
             await sleep(CLOCK_TICK)
