@@ -8,6 +8,8 @@ final class Acquisition {
     private static final long AFTER_REFUSAL_MS = 1000;
     /** How long after its wait the cluster refuses a request, unless a new leader has begun the wait again. */
     private static final long WAIT_SLACK_MS = 1000;
+    /** The longest wait that the cluster accepts in one request. */
+    private static final long MAX_WAIT_MS = 366 * Clock.DAY_MS;
     private static final long RESTART_MS = 100;
     /** A node that shuts down answers "queued" at once. */
     private static final long REPEAT_MS = 20;
@@ -24,15 +26,12 @@ final class Acquisition {
     private final Openings openings;
     private final long waitEnd;
     private boolean isOverdue;
-    /** Becomes null if the cluster is too old for it. Such a cluster has no freezes. */
-    private String outerRunId;
 
     Acquisition(Request request, long timeoutMs, Cancellation closing, Openings openings) {
         this.request = request;
         this.closing = closing;
         this.openings = openings;
         options = request.options();
-        outerRunId = options.outerRunId;
         deadline = new Deadline(timeoutMs, options.waitMs);
         waitEnd = Clock.now() + options.waitMs;
     }
@@ -43,12 +42,11 @@ final class Acquisition {
         for (boolean reserves = mayReserve && !options.latest;; reserves = false) {
             closing.check();
             Hold hold = holds.get();
-            long longestMs = hold.cluster().waitLimit().ms();
-            boolean outlastsRequest = waitEnd - Clock.now() > longestMs;
+            boolean outlastsRequest = waitEnd - Clock.now() > MAX_WAIT_MS;
             try {
                 Json settings = newSession.with("reserve", reserves);
                 openings.inTurn(deadline, () -> hold.open(settings, deadline));
-                acquire(hold, longestMs);
+                acquire(hold);
                 return hold;
             } catch (InterruptedException | RuntimeException | Error e) {
                 hold.cancel(); // in an outage, it goes on in the background
@@ -57,15 +55,7 @@ final class Acquisition {
                     throw e;
                 }
                 closing.check();
-                if (outerRunId != null && e instanceof RefusedException old && old.isTooOldFor("outer_run_id")) {
-                    outerRunId = null;
-                    continue;
-                }
                 Json problem = e instanceof RefusedException refusal ? refusal.problem() : Json.EMPTY;
-                boolean isLowered = hold.cluster().waitLimit().lowerAfter(problem);
-                if (isLowered) {
-                    continue;
-                }
                 boolean hasNoSession = e instanceof LockLostException || RefusedException.is(e, "session_not_found");
                 boolean hasWaitedMost = outlastsRequest && RefusedException.is(e, "occupied")
                         && problem.has("waited_ms") && !problem.flag("withdrawn");
@@ -83,12 +73,12 @@ final class Acquisition {
         }
     }
 
-    private void acquire(Hold hold, long longestMs) throws InterruptedException {
-        long leftMs = Math.min(waitEnd - Clock.now(), longestMs);
+    private void acquire(Hold hold) throws InterruptedException {
+        long leftMs = Math.min(waitEnd - Clock.now(), MAX_WAIT_MS);
         Json body = request.fields().with("run_id", hold.runId(), "session", hold.session().id(), "seq", 1,
                 "open", hold.session().toOpen(), "wait", Json.duration(leftMs), "latest", options.latest && leftMs > 0,
                 "reason", options.reason, "min_hold", Json.duration(options.minHoldMs), "first", options.first,
-                "keep_on_failure", Json.duration(options.keepOnFailureMs), "outer_run_id", outerRunId,
+                "keep_on_failure", Json.duration(options.keepOnFailureMs), "outer_run_id", options.outerRunId,
                 "until_success", options.untilSuccess);
         isOverdue = false;
         try {

@@ -37,7 +37,6 @@ final class Cluster {
     private final Nodes nodes;
     private final Transport transport;
     private final Voters voters;
-    private final WaitLimit waitLimit = new WaitLimit();
     private final Watcher watcher = new Watcher(this);
     private final Map<Node, CompletableFuture<Attempt.Health>> probes = new ConcurrentHashMap<>();
     /** The pairs of a node and a generation for which {@link #prepareProbes} is not due. */
@@ -69,10 +68,6 @@ final class Cluster {
 
     Threads threads() {
         return threads;
-    }
-
-    WaitLimit waitLimit() {
-        return waitLimit;
     }
 
     Ticker ticker() {

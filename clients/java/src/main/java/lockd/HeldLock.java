@@ -194,7 +194,7 @@ public final class HeldLock implements AutoCloseable {
         }
     }
 
-    /** Programs written for version 0.3.0 rely on a retry without a failure to lift the kept hold. */
+    /** Reports whether the lock is a retry that lifts its run's kept hold unless it reports a failure. */
     private boolean isPlainRetry() {
         boolean isRetry = previousFailure().or(this::previous).filter(last -> last.runId().equals(runId())).isPresent();
         return isRetry && !hold.request().options().untilSuccess;

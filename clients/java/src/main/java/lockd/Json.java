@@ -19,7 +19,7 @@ record Json(Map<String, Object> fields) {
         return ms > 0 ? ms + "ms" : null;
     }
 
-    /** Returns a copy with these names and values. Null and false remove a field, which older nodes may not know. */
+    /** Returns a copy with these names and values. Null and false remove a field. */
     Json with(Object... pairs) {
         var copy = new LinkedHashMap<>(fields);
         for (int i = 0; i < pairs.length; i += 2) {

@@ -11,7 +11,7 @@ final class Recall {
 
     /**
      * Reports whether the cluster can no longer grant the request, which it may have granted already. A waiting request
-     * cannot be recalled at level 1, or if it is for a key.
+     * for a key cannot be recalled.
      */
     static boolean run(Hold hold) {
         var recalling = hold.cluster().threads().start(() -> {

@@ -7,9 +7,6 @@ final class Refusals {
     /** Returns a message that begins with the code. */
     static String describe(Json problem) {
         return problem.text("code") + ": " + switch (problem.text("code")) {
-            case "invalid_request" -> RefusedException.isTooOldFor(problem, "until_success")
-                    ? "the cluster is too old for untilSuccess; upgrade all nodes, then run `lockctl upgrade finish`"
-                    : problem.text("detail");
             case "unauthenticated" -> "the cluster needs valid credentials; set LOCKD_CREDENTIALS, or pass them";
             case "session_not_found" -> "the session has expired or was closed";
             case "frozen" -> "the cluster was restored, and grants nothing until an admin thaws it";

@@ -2,13 +2,10 @@ package lockd;
 
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 
 /** The cluster has refused a request. For an occupied lock, the message says who holds it, since when and why. */
 public final class RefusedException extends LockdException {
     private static final long serialVersionUID = 1;
-    private static final Pattern CLUSTER_LEVEL = Pattern.compile("and the cluster is at level (\\d+)");
 
     /** The cluster's error code. */
     private final String code;
@@ -42,26 +39,6 @@ public final class RefusedException extends LockdException {
         problem.objects("conflicts").stream().flatMap(conflict -> conflict.objects("freezes").stream()).map(Freeze::new)
                 .forEach(freeze -> distinct.put(List.of(freeze.ref(), freeze.id()), freeze));
         return List.copyOf(distinct.values());
-    }
-
-    /** Reports whether the node or the cluster lacks a field. Nodes up to version 0.3.0 say so only in the text. */
-    boolean isTooOldFor(String field) {
-        return isTooOldFor(problem, field);
-    }
-
-    static boolean isTooOldFor(Json problem, String field) {
-        return problem.has("level") ? problem.text("field").equals(field)
-                : problem.text("detail").startsWith("field \"" + field + "\" is unknown");
-    }
-
-    /**
-     * Reports whether the cluster is below {@code level}, for a request without newer fields. A node that does not
-     * know one of its fields is that old, too.
-     */
-    boolean isBelowLevel(int level) {
-        String detail = problem.text("detail");
-        Matcher actual = CLUSTER_LEVEL.matcher(detail);
-        return actual.find() ? Long.parseLong(actual.group(1)) < level : detail.matches("field \"\\w+\" is unknown.*");
     }
 
     Json problem() {

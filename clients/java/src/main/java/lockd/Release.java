@@ -75,17 +75,11 @@ final class Release {
         call.onSend = () -> copies++;
         try {
             send(call);
-            return body.has("close");
+            return true;
         } catch (RefusedException e) {
             copies--;
-            if (body.has("unfinished") && e.isBelowLevel(4)) {
-                return sendRelease(body.with("unfinished", null));
-            }
-            if (body.has("close") && e.isBelowLevel(3)) {
-                return sendRelease(body.with("failure", null, "close", null));
-            }
             boolean isSessionGone = RefusedException.is(e, "session_not_found");
-            boolean isLost = isSessionGone ? !isClosedByCopy(body) : RefusedException.is(e, "not_held");
+            boolean isLost = isSessionGone ? !isClosedByCopy() : RefusedException.is(e, "not_held");
             if (isLost) {
                 hold.noteNotHeld();
             } else if (!isSessionGone) {
@@ -97,8 +91,8 @@ final class Release {
     }
 
     /** Reports whether an earlier copy explains why the session is gone. After the lease, it may have expired. */
-    private boolean isClosedByCopy(Json body) {
-        return body.has("close") && copies > 0 && hold.session().expiry() == null;
+    private boolean isClosedByCopy() {
+        return copies > 0 && hold.session().expiry() == null;
     }
 
     private void send(Call call) throws InterruptedException {

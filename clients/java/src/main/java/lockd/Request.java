@@ -25,7 +25,7 @@ record Request(boolean isKey, List<String> names, Json fields, LockOptions optio
         Checks.range("the number of refs", given.size(), 1, MAX_REFS);
         List<String> refs = given.stream().map(ref -> Checks.name("each ref", ref)).toList();
         List<String> names = refs.stream().map(Request::canonical).distinct().toList();
-        // Limit 1 is a plain lock, which a cluster at level 1 grants, too.
+        // Limit 1 is a plain lock.
         Integer limit = options.limit != null && options.limit > 1 ? options.limit : null;
         String mode = options.shared || limit != null ? "shared" : "exclusive";
         List<Json> wants = refs.stream()

@@ -38,15 +38,7 @@ final class Session {
      */
     static Session open(Cluster cluster, Json settings, Deadline deadline, Cancellation cancellation,
             Runnable onLoss) throws InterruptedException {
-        Cluster.Answer answer;
-        try {
-            answer = cluster.call(Call.command("/v1/sessions", settings, deadline).until(cancellation));
-        } catch (RefusedException e) {
-            if (settings.flag("reserve") && RefusedException.is(e, "invalid_request")) { // an older node
-                return open(cluster, settings.with("reserve", null), deadline, cancellation, onLoss);
-            }
-            throw e;
-        }
+        Cluster.Answer answer = cluster.call(Call.command("/v1/sessions", settings, deadline).until(cancellation));
         Json opened = answer.body();
         long ttlMs = opened.number("ttl_ms");
         boolean isReserved = opened.flag("reserved");
