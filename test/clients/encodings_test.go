@@ -3,34 +3,106 @@ package clients
 import (
 	"os"
 	"path/filepath"
+	"strings"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/encoding/unicode/utf32"
 
 	"lockd/api"
 	"lockd/test/real"
-	"lockd/test/textfiletest"
 )
 
-func readsAnyEncoding(x *trial) {
+// otherEncodings are refused by all clients, except that Go reads some of them.
+var otherEncodings = []struct {
+	name       string
+	encoding   encoding.Encoding
+	isReadByGo bool
+}{
+	{name: "UTF-16LE BOM", encoding: unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), isReadByGo: true},
+	{name: "UTF-16BE BOM", encoding: unicode.UTF16(unicode.BigEndian, unicode.UseBOM), isReadByGo: true},
+	{name: "UTF-16LE", encoding: unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)},
+	{name: "UTF-16BE", encoding: unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)},
+	{name: "UTF-32LE BOM", encoding: utf32.UTF32(utf32.LittleEndian, utf32.UseBOM)},
+	{name: "UTF-32BE", encoding: utf32.UTF32(utf32.BigEndian, utf32.IgnoreBOM)},
+	{name: "Latin-1", encoding: charmap.ISO8859_1},
+}
+
+// textFiles are the credentials and the CA file of the next drivers.
+type textFiles struct {
+	x                       *trial
+	credentialsFile, caFile string
+	// credentials and ca are valid contents, and token is the API token in credentials.
+	credentials, ca, token string
+}
+
+func (x *trial) useTextFiles() *textFiles {
 	var own api.Credentials
 	x.must(api.Unmarshal([]byte(real.Credentials()), &own))
-	credentials, authorities := textfiletest.Forms(real.Credentials()+"\n"), textfiletest.Forms("# Größe\n"+own.CA)
-	credentialsFile, caFile := filepath.Join(x.TempDir(), "ci.lockd"), filepath.Join(x.TempDir(), "ca.pem")
-	x.env = append(x.env, "LOCKD_CREDENTIALS="+credentialsFile, "LOCKD_CACERT="+caFile)
-	start := func(credentials, authority []byte) *driver {
-		x.must(os.WriteFile(credentialsFile, credentials, 0o600))
-		x.must(os.WriteFile(caFile, authority, 0o600))
-		return x.start(job{})
+	f := &textFiles{
+		x: x, credentialsFile: filepath.Join(x.TempDir(), "ci.lockd"), caFile: filepath.Join(x.TempDir(), "ca.pem"),
+		credentials: real.Credentials() + "\n", ca: own.CA, token: own.Token,
 	}
-	for _, form := range []string{
-		"UTF-8 BOM, CRLF", "UTF-8, CR", "UTF-16LE BOM, CRLF", "UTF-16LE, no last LF", "UTF-16BE BOM, CR",
-		"UTF-16BE, trailing blanks", "UTF-32LE BOM, LF", "UTF-32BE, LF",
-	} {
-		x.Log(form)
-		d := start(credentials[form], authorities[form])
-		d.want("held .*")
-		d.tell("release").want("released")
+	x.env = append(x.env, "LOCKD_CREDENTIALS="+f.credentialsFile, "LOCKD_CACERT="+f.caFile)
+	return f
+}
+
+func (f *textFiles) start(credentials, ca string) *driver {
+	f.x.must(os.WriteFile(f.credentialsFile, []byte(credentials), 0o600))
+	f.x.must(os.WriteFile(f.caFile, []byte(ca), 0o600))
+	return f.x.start(job{})
+}
+
+func (f *textFiles) wantLock(credentials, ca string) {
+	f.x.Helper()
+	d := f.start(credentials, ca)
+	d.want("held .*")
+	d.tell("release").want("released")
+}
+
+// wantRefusal checks that the error names file and the cause, and does not repeat the API token.
+func (f *textFiles) wantRefusal(credentials, ca, file string) {
+	f.x.Helper()
+	line := f.start(credentials, ca).next()
+	isExplained := strings.Contains(line, file) && strings.Contains(line, "save the file as UTF-8")
+	if !strings.HasPrefix(line, "failed ") || !isExplained {
+		f.x.Fatalf("the driver says %q, want a failure that asks to save %s as UTF-8", line, file)
 	}
-	plain, wide := credentials["UTF-8, LF"], authorities["UTF-16LE BOM, LF"]
-	start(append(credentials["UTF-16LE BOM, LF"], 'x'), wide).want("failed .*as UTF-8.*")
-	start(plain, append(wide, own.CA+own.CA...)).want("failed .*as UTF-8.*")
-	start(plain, []byte("\ufeff")).want("failed .*")
+	if strings.Contains(strings.ReplaceAll(line, "\x00", ""), f.token) {
+		f.x.Fatalf("%q contains the API token", line)
+	}
+}
+
+func readsUTF8(x *trial) {
+	const bom = "\ufeff"
+	f := x.useTextFiles()
+	for _, form := range []struct{ start, lineEnd string }{{"", "\r\n"}, {bom, "\n"}, {bom, "\r\n"}, {"", "\r"}} {
+		x.Logf("%q", form)
+		save := func(text string) string { return form.start + strings.ReplaceAll(text, "\n", form.lineEnd) }
+		f.wantLock(save(f.credentials), save(f.ca+"# Größe\n"))
+	}
+	f.wantLock(f.credentials, bom+"# the first of two files\n"+bom+f.ca)
+	f.start(f.credentials, bom).want("failed .*")
+}
+
+func refusesOtherEncodings(x *trial) {
+	f := x.useTextFiles()
+	for _, other := range otherEncodings {
+		x.Log(other.name)
+		save := func(text string) string {
+			if other.encoding == charmap.ISO8859_1 { // ASCII would be valid UTF-8
+				text += "# Größe\n"
+			}
+			saved, err := other.encoding.NewEncoder().String(text)
+			x.must(err)
+			return saved
+		}
+		if other.isReadByGo && x.language == "Go" {
+			f.wantLock(save(f.credentials), save(f.ca))
+			continue
+		}
+		f.wantRefusal(save(f.credentials), f.ca, f.credentialsFile)
+		f.wantRefusal(f.credentials, save(f.ca), f.caFile)
+	}
 }

@@ -22,7 +22,6 @@ MAX_LANES = 8
 REREAD = 1.0  # how often the credentials and the CA file are read while the nodes accept them
 NODE_URL = re.compile(r"https://([\w.-]+|\[[0-9a-f:.]+\])(:\d{1,5})?", re.ASCII)  # only proxies have paths
 OWN_AUTHORITY = "lockd client authority "  # begins the name of a CA that comes from a cluster key
-BROKEN_TEXT = "the file is cut off or mixes encodings: save it as UTF-8"
 PARTIAL_CHAIN = 0x80000  # ssl.VERIFY_X509_PARTIAL_CHAIN, which has no name in Python 3.9
 
 
@@ -38,10 +37,8 @@ now = real_clock()  # monotonic, and it also runs while the machine is suspended
 def read_credentials(source: str) -> dict[str, Any]:
     text = source.strip().lstrip("\ufeff").lstrip()
     try:
-        found = json.loads(text if text.startswith("{") else decode(Path(source).read_bytes()).strip())
+        found = json.loads(text if text.startswith("{") else decode(source, Path(source).read_bytes()).strip())
         return {**found, "token": found["token"]}
-    except UnicodeError:
-        why = BROKEN_TEXT
     except (OSError, ValueError, KeyError, TypeError) as error:
         why = getattr(error, "strerror", "cut off or invalid")  # never the token
     raise Error(f"credentials: {why}; use the file that `lockctl user add` has written, or its content")
@@ -58,13 +55,10 @@ def new_context(cafile: str | None = None, cadata: str | None = None) -> ssl.SSL
 
 def trust(ca_file: str, raw: bytes) -> ssl.SSLContext:
     """Returns a context that trusts the certificates in a PEM file, whose content is `raw`, and no others."""
-    try:
-        text = decode(raw)
-    except UnicodeError:
-        raise Error(f"{ca_file}: {BROKEN_TEXT}") from None
+    text = decode(ca_file, raw)
     if "-----BEGIN" not in text:  # without cadata, ssl would trust the system's authorities
         raise Error(f"{ca_file} contains no PEM certificate")
-    if text == raw.decode("utf-8", "replace").replace("\r\n", "\n") and os.path.isfile(ca_file):
+    if text == raw.decode().replace("\r\n", "\n") and os.path.isfile(ca_file):
         return new_context(cafile=ca_file)  # knows more kinds of PEM blocks than cadata
     return new_context(cadata=text.encode("ascii", "ignore").decode())
 
