@@ -6,13 +6,12 @@ import { inForeground, now, waitAtMost } from "./clock.js";
 import { type Cluster, duration } from "./cluster.js";
 import { closeIdleConnections } from "./connections.js";
 import { Deadline } from "./deadline.js";
-import { isBelowLevel, isRefused, isTooOldFor, lacksLongWaits } from "./errors.js";
-import { LockdError, LockLost, Refused, Unavailable } from "./errors.js";
+import { isRefused, LockdError, LockLost, Refused, Unavailable } from "./errors.js";
 import { Hold } from "./hold.js";
 import { type Holder, readHolders } from "./holders.js";
 import type { Json } from "./json.js";
 import { Lock } from "./lock.js";
-import { checkName, checkOptions, DAY_MS, MAX_WAIT_MS, OLD_WAITS_MS, refFields, warnOnce } from "./options.js";
+import { checkName, checkOptions, MAX_WAIT_MS, refFields } from "./options.js";
 import type { AcquireOptions, Call, ClientOptions, KeyOptions, LockOptions, QueryOptions } from "./options.js";
 import { clusterChooser } from "./redirect.js";
 import { hasSessions, Session } from "./session.js";
@@ -27,9 +26,6 @@ const MAX_RESERVING = 4;
 const CLOSE_WAIT_MS = 2000;
 /** How long those blocks keep their locks. */
 const CLOSE_GRACE_MS = 60_000;
-
-const LIMIT_IGNORED = "the limit is ignored, because the cluster has no limits on references yet; " +
-  "upgrade all nodes, then run `lockctl upgrade finish`";
 
 /** Returns 80 random bits. Unlike randomBytes, randomInt draws from a buffer. */
 function newRunId(): string {
@@ -53,7 +49,6 @@ export class Client {
   readonly #locks = new Set<Hold>();
   /** The calls that are under way, with the means to cancel them. */
   readonly #calls = new Map<Cancellation, Promise<unknown>>();
-  #oldWaitsUntil = -Infinity;
   #closed?: Promise<void>;
 
   /** Throws Refused for a bad option, and LockdError for bad addresses or credentials. */
@@ -70,7 +65,7 @@ export class Client {
    * Refused, Unavailable or the reason of options.signal, and then nothing stays locked or queued.
    */
   lock(refs: string | string[], options: LockOptions = {}): Promise<Lock> {
-    return this.#call("lock", options, (signal) => this.#acquireRefs(refs, options, signal));
+    return this.#call("lock", options, (signal) => this.#acquire(refFields(refs, options), options, signal));
   }
 
   /**
@@ -96,7 +91,7 @@ export class Client {
   lockKey(key: string, options: KeyOptions = {}): Promise<Lock> {
     return this.#call("lockKey", options, (signal) => {
       checkName("key", key);
-      return this.#acquire(this.#chooseCluster(), { key, limit: options.limit ?? undefined }, options, signal);
+      return this.#acquire({ key, limit: options.limit ?? undefined }, options, signal);
     });
   }
 
@@ -177,34 +172,10 @@ export class Client {
     return readHolders(this.#chooseCluster(), kind, name, { signal, deadline: new Deadline(this.#timeoutMs) });
   }
 
-  /** Version 0.1.0 ignored a limit on references. Programs that pass one must keep working at level 1. */
-  async #acquireRefs(refs: string | string[], options: LockOptions, signal: Cancellation): Promise<Lock> {
+  async #acquire(names: Json, options: AcquireOptions, signal: Cancellation): Promise<Lock> {
     const cluster = this.#chooseCluster();
-    const fields = refFields(refs, options);
-    const withoutLimit = fields.limit && refFields(refs, { shared: options.shared, tree: options.tree });
-    try {
-      return await this.#acquire(cluster, fields, options, signal);
-    } catch (error) {
-      const needsMore = fields.any || fields.through || options.first || options.keepOnFailureMs ||
-        options.untilSuccess;
-      if (!fields.limit || needsMore || !isBelowLevel(2, error)) throw error;
-    }
-    // An old node may not name the field. Only the next answer shows whether the limit was the cause.
-    const warn = () => warnOnce("level", LIMIT_IGNORED);
-    try {
-      const lock = await this.#acquire(cluster, withoutLimit, options, signal);
-      warn();
-      return lock;
-    } catch (error) {
-      if (isRefused(error, "occupied")) warn();
-      throw error;
-    }
-  }
-
-  async #acquire(cluster: Cluster, names: Json, options: AcquireOptions, signal: Cancellation): Promise<Lock> {
     const { waitMs = Infinity, reason, runId, latest, minHoldMs, first, keepOnFailureMs } = options;
     const [waitEnd, deadline] = [now() + waitMs, new Deadline(this.#timeoutMs, waitMs)];
-    let outerRunId = options.outerRunId || undefined;
     // A reservation can fail, above all beside many others, and then the call must start again.
     for (let reserve = (!latest && this.#calls.size <= MAX_RESERVING) || undefined; ; reserve = undefined) {
       const session = await Session.open(cluster, { reserve, ...this.#newSession }, deadline, signal);
@@ -212,7 +183,7 @@ export class Client {
       const lock = new Hold(session, run, names, this.#timeoutMs, (ended) => this.#locks.delete(ended));
       this.#locks.add(lock);
       const left = waitEnd - now();
-      const asked = Math.min(left, now() < this.#oldWaitsUntil ? DAY_MS : MAX_WAIT_MS);
+      const asked = Math.min(left, MAX_WAIT_MS);
       try {
         const fields = {
           reason: reason ?? undefined,
@@ -222,7 +193,7 @@ export class Client {
           until_success: Boolean(options.untilSuccess) || undefined,
           first: Boolean(first) || undefined,
           keep_on_failure: duration(keepOnFailureMs),
-          outer_run_id: outerRunId,
+          outer_run_id: options.outerRunId || undefined,
         };
         await lock.acquire(fields, waitEnd, deadline, signal);
         lock.callerSignal = options.signal;
@@ -231,14 +202,6 @@ export class Client {
         const ended = lock.end(); // in an outage, it goes on in the background
         if (signal.aborted) await ended;
         if (error instanceof Refused) await waitAtMost(AFTER_REFUSAL_MS, inForeground(ended));
-        if (outerRunId && isTooOldFor("outer_run_id", error)) { // such a cluster has no freezes
-          outerRunId = undefined;
-          continue;
-        }
-        if (asked > DAY_MS && lacksLongWaits(error)) {
-          this.#oldWaitsUntil = now() + OLD_WAITS_MS;
-          continue;
-        }
         const problem = error instanceof Refused ? error.problem : {};
         const hasNoSession = error instanceof LockLost || isRefused(error, "session_not_found");
         const waitedMost = left > asked && problem.code === "occupied" && "waited_ms" in problem && !problem.withdrawn;

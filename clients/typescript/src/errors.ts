@@ -1,5 +1,5 @@
 import { type Freeze, freezesIn } from "./freezes.js";
-import { describeRefusal, lacksField } from "./refusals.js";
+import { describeRefusal } from "./refusals.js";
 
 /** The base of this package's errors. It is thrown itself for wrong settings, and by a closed client. */
 export class LockdError extends Error {
@@ -43,26 +43,4 @@ for (const [name, type] of Object.entries({ LockdError, Refused, Unavailable, Lo
 
 export function isRefused(error: unknown, ...codes: string[]): boolean {
   return error instanceof Refused && codes.includes(error.code);
-}
-
-/** Reports whether the node or the cluster lacks a field. */
-export function isTooOldFor(field: string, error: unknown): boolean {
-  return error instanceof Refused && lacksField(error.problem, field);
-}
-
-/**
- * Reports whether the cluster is below level, for a request without newer fields. A node that does not know one of
- * its fields is that old, too.
- */
-export function isBelowLevel(level: number, error: unknown): boolean {
-  if (!(error instanceof Refused)) return false;
-  const detail = String(error.problem.detail);
-  const actual = /and the cluster is at level (\d+)/.exec(detail);
-  return actual ? Number(actual[1]) < level : /^field "\w+" is unknown/.test(detail);
-}
-
-/** Reports whether a wait was refused because the node or the cluster allows only a day. */
-export function lacksLongWaits(error: unknown): boolean {
-  if (!(error instanceof Refused)) return false;
-  return lacksField(error.problem, "wait") || String(error.problem.detail).startsWith('field "wait" is ');
 }

@@ -176,7 +176,7 @@ export class Hold {
 
   /** A block may have returned early because it was cancelled. */
   #outcomeOfReturn(): Outcome {
-    // Programs written for version 0.3.0 rely on such a retry to lift the kept hold, whatever its signal does.
+    // A retry after the run's own failure or loss lifts the kept hold, whatever its signal does (docs/CLIENTS.md).
     const isPlainRetry = !this.#fields.until_success && (this.previousFailure ?? this.previous)?.run_id === this.runId;
     return { kind: this.#isCancelled && !isPlainRetry ? "cancelled" : "success" };
   }
@@ -369,7 +369,6 @@ export class Hold {
       run_id: this.runId,
       session: this.#session.id,
       seq: 3,
-      close: true,
       failure,
       unfinished: kind === "cancelled" || this.#loss ? true : undefined,
       ...(gives.length === 1 ? gives[0] : { refs: gives }),

@@ -4,12 +4,10 @@ import { Refused } from "./errors.js";
 import type { Json } from "./json.js";
 import { canonical } from "./runs.js";
 
-/** The longest wait, TTL and minimum hold that the cluster accepts. */
-export const DAY_MS = 24 * 3600_000;
-/** The longest wait of one request. Below level 5, that is DAY_MS. */
+/** The longest TTL and minimum hold that the cluster accepts. */
+const DAY_MS = 24 * 3600_000;
+/** The longest wait of one request. */
 export const MAX_WAIT_MS = 366 * DAY_MS;
-/** How long a client keeps to DAY_MS after a refusal. */
-export const OLD_WAITS_MS = 60_000;
 const [MAX_REFS, MAX_LIMIT, MAX_WARNINGS] = [64, 10_000, 100];
 
 export interface ClientOptions {
@@ -67,7 +65,7 @@ export interface LockOptions extends AcquireOptions {
   tree?: boolean;
   /**
    * How many runs may hold each reference. Lock.slot tells them apart. It is ignored, with a warning, if
-   * the cluster has not finished its upgrade from 0.1.0, or if it is 1 and `shared` is set.
+   * it is 1 and `shared` is set.
    */
   limit?: number;
   /** Locks only that many of the references, whichever are free. Lock.refs says which. */
@@ -151,7 +149,7 @@ const acquire: Rules<AcquireOptions> = {
 const lock: Rules<LockOptions> = {
   ...acquire, shared: flag, tree: flag, any: count(MAX_REFS), through: oneOrSeveral(text(512)),
   where: ['an array such as ["os=android"]', (value) => Array.isArray(value) && [...value].every(isName)],
-  limit: count(MAX_LIMIT, 0), // version 0.1.0 accepted 0, which means no limit
+  limit: count(MAX_LIMIT, 0), // 0 means no limit
 };
 
 const lockKey: Rules<KeyOptions> = { ...acquire, limit: count(MAX_LIMIT) };
@@ -204,8 +202,8 @@ function resembles(key: string, option: string): boolean {
 
 const warnedTopics = new Set<string>();
 
-/** @internal Emits a process warning, unless there has been one on that topic. */
-export function warnOnce(topic: string, text: string): void {
+/** Emits a process warning, unless there has been one on that topic. */
+function warnOnce(topic: string, text: string): void {
   if (warnedTopics.has(topic) || warnedTopics.size >= MAX_WARNINGS) return;
   warnedTopics.add(topic);
   process.emitWarning(`lockd: ${text}`);
@@ -268,9 +266,8 @@ export function refFields(refs: string | readonly string[], options: LockOptions
   if (any && any > different && !options.where) {
     refuse(`any must be a whole number from 1 to ${different} (the number of different references), not ${any}`);
   }
-  // Version 0.1.0 accepted this, so it cannot be an error.
   if (options.limit === 1 && options.shared) warnOnce("mode", "lock ignores limit 1, because shared is set");
-  // Limit 1 is a plain lock, which a cluster at level 1 grants, too.
+  // Limit 1 is a plain lock.
   const limit = options.limit && options.limit > 1 ? options.limit : undefined;
   const [mode, scope] = [options.shared || limit ? "shared" : "exclusive", options.tree ? "tree" : "node"];
   const wants = all.map((ref) => ({ ref, mode, scope }));

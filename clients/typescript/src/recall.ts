@@ -14,7 +14,7 @@ const LAST_SEQ = 3;
 
 /**
  * Reports whether the cluster can no longer grant `acquire`, which is the body of a request. The cluster
- * may have granted it already. A waiting request cannot be recalled at level 1, or if it is for a key.
+ * may have granted it already. A waiting request for a key cannot be recalled.
  */
 export async function recall(cluster: Cluster, acquire: Json, cancel: Cancellation): Promise<boolean> {
   const signal = new Cancellation();

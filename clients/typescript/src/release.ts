@@ -1,7 +1,7 @@
 // Tells the cluster how the work under a lock has turned out.
 import { inspect } from "node:util";
 import type { CallOptions, Cluster } from "./cluster.js";
-import { isBelowLevel, Refused } from "./errors.js";
+import { Refused } from "./errors.js";
 import type { Json } from "./json.js";
 
 const MAX_FAILURE_BYTES = 256;
@@ -15,34 +15,22 @@ export function failureText(error: unknown): string {
   return new TextDecoder().decode(bytes.subarray(0, written)) || "failed";
 }
 
-/** Sends a release, without the fields of body that the cluster is too old for. It rejects if no node serves. */
+/** Sends a release that also closes its session. It rejects if no node serves. */
 export async function sendRelease(
   cluster: Cluster, path: string, body: Json, options: CallOptions,
 ): Promise<{ isLost: boolean; isSessionGone: boolean; refusal?: Refused }> {
   let mayHaveClosed = false;
   const onUnknownOutcome = (): void => {
-    if (body.close) mayHaveClosed = true;
+    mayHaveClosed = true;
   };
-  for (;;) {
-    try {
-      await cluster.call("POST", path, body, { onUnknownOutcome, ...options });
-      return { isLost: false, isSessionGone: Boolean(body.close) };
-    } catch (error) {
-      if (!(error instanceof Refused)) throw error;
-      // The stored response to an earlier attempt is gone with the session that it has closed (rule 8).
-      if (error.code === "session_not_found") return { isLost: !mayHaveClosed, isSessionGone: true };
-      if (error.code === "not_held") return { isLost: true, isSessionGone: false };
-      const older = forLowerLevel(body, error);
-      if (!older) return { isLost: false, isSessionGone: false, refusal: error };
-      body = older;
-    }
+  try {
+    await cluster.call("POST", path, { ...body, close: true }, { onUnknownOutcome, ...options });
+    return { isLost: false, isSessionGone: true };
+  } catch (error) {
+    if (!(error instanceof Refused)) throw error;
+    // The stored response to an earlier attempt is gone with the session that it has closed (rule 8).
+    if (error.code === "session_not_found") return { isLost: !mayHaveClosed, isSessionGone: true };
+    if (error.code === "not_held") return { isLost: true, isSessionGone: false };
+    return { isLost: false, isSessionGone: false, refusal: error };
   }
-}
-
-/** Returns body without its newest fields, or undefined unless the cluster is too old for them. */
-function forLowerLevel(body: Json, refusal: Refused): Json | undefined {
-  if (body.unfinished && isBelowLevel(4, refusal)) return { ...body, unfinished: undefined };
-  const needsLevel3 = body.failure || body.close;
-  if (needsLevel3 && isBelowLevel(3, refusal)) return { ...body, failure: undefined, close: undefined };
-  return undefined;
 }

@@ -4,7 +4,7 @@ import { measureStalls, now, stalled, waitAtMost, whenDue } from "./clock.js";
 import type { Cluster } from "./cluster.js";
 import { freeSpareFile, reserveFiles } from "./connections.js";
 import { Deadline, MAX_STALL_MS } from "./deadline.js";
-import { isRefused, Unavailable } from "./errors.js";
+import { Unavailable } from "./errors.js";
 import type { Json } from "./json.js";
 import { ATTEMPT_MS, MAX_BATCH } from "./limits.js";
 import { clearTimeout, setInterval, sleep } from "./timers.js";
@@ -51,9 +51,6 @@ export class Session {
         const renewedAt = await unlessAborted(beginLease(cluster, body, deadline), signal);
         if (renewedAt !== undefined) return new Session(cluster, body, renewedAt);
       } catch (error) {
-        if (settings.reserve && isRefused(error, "invalid_request")) { // the node is older than reservations
-          return Session.open(cluster, { ...settings, reserve: undefined }, deadline, signal);
-        }
         deadline.stopRetrying();
         const closing = opening.then(({ body }) => closeSession(cluster, body.id)).catch(() => {});
         if (signal.aborted) await waitAtMost(LATE_OPEN_MS, closing);
