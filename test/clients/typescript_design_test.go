@@ -14,7 +14,7 @@ func TestNodeFollowsTheDesign(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{
 		"freesLocks", "rotatesTwice", "silentIdleConnections", "silentWhileWaiting", "fragmentsAndPings",
-		"closesWithTheRelease", "releaseFindsNoSession", "usesTheTestNode",
+		"closesWithTheRelease", "releaseFindsNoSession", "usesTheTestNode", "readsOnlyUTF8",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -7,7 +7,7 @@ import { request } from "node:http";
 import { createRequire } from "node:module";
 import { text as readAll } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Client, LockLost, startTestNode, Unavailable } from "lockd";
+import { Client, LockdError, LockLost, startTestNode, Unavailable } from "lockd";
 import { fragmentMessages, hasPong, isStream, startRelay } from "./relay.mjs";
 
 const { LOCKD_ADDR: NODE, LOCKD_CREDENTIALS: ADMIN, SCRATCH_FILE } = process.env;
@@ -97,6 +97,28 @@ const cases = {
     await rotate(true);
     await Promise.all(locks.map((lock) => lock.release()));
     assert.deepEqual(await client.holders("a"), []);
+  },
+
+  async readsOnlyUTF8() {
+    const text = JSON.stringify({ note: "Größe", ...JSON.parse(ADMIN) }, null, 2);
+    for (const good of [text, `\ufeff${text}`, `\ufeff${text.replaceAll("\n", "\r\n")}\r\n`]) {
+      writeFileSync(SCRATCH_FILE, good);
+      assert.deepEqual(await new Client({ credentials: SCRATCH_FILE }).holders("a"), []);
+    }
+
+    const utf16 = (text) => Buffer.from(text, "utf16le");
+    const utf32 = (text) => utf16([...text].map((letter) => `${letter}\0`).join(""));
+    const wide = [ADMIN, `\ufeff${ADMIN}`].flatMap((t) => [utf16(t), utf16(t).swap16(), utf32(t), utf32(t).swap32()]);
+    const namesTheCause = (error) => error instanceof LockdError &&
+      error.message.includes(`${SCRATCH_FILE}: the text is not valid; save the file as UTF-8`) &&
+      !error.message.includes(JSON.parse(ADMIN).token);
+    for (const bad of [...wide, Buffer.from(text, "latin1")]) {
+      writeFileSync(SCRATCH_FILE, bad);
+      assert.throws(() => new Client({ credentials: SCRATCH_FILE }), namesTheCause);
+      process.env.LOCKD_CACERT = SCRATCH_FILE;
+      assert.throws(() => new Client(), namesTheCause);
+      delete process.env.LOCKD_CACERT;
+    }
   },
 
   async silentIdleConnections() {
