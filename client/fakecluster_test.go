@@ -310,7 +310,9 @@ func reply(w http.ResponseWriter, status int, body any) {
 	}
 }
 
-func refusalOf(code api.Code) fakeAnswer { return fakeAnswer{code.Status(), api.NewProblem(code, "no")} }
+func refusalOf(code api.Code) fakeAnswer {
+	return fakeAnswer{code.Status(), api.NewProblem(code, "no")}
+}
 
 // bubbleClock is the clock of the synctest bubble. Tests can make it jump.
 type bubbleClock struct {

@@ -29,9 +29,10 @@ func TestANewTokenIsReadAtOnce(t *testing.T) {
 
 func TestATokenFileContainsTheTokenAndNothingElse(t *testing.T) {
 	for content, problem := range map[string]string{
-		"token": "", "token\r\n": "", "\ufefftoken\n\n": "", "t\x00o\x00k\x00e\x00n\x00": "",
+		"token": "", "token\r\n": "", "\ufefftoken\n\n": "", "\xff\xfet\x00o\x00k\x00e\x00n\x00": "",
+		"t\x00o\x00k\x00e\x00n\x00": "save the file as UTF-8", "tok\xe9n": "save the file as UTF-8",
 		"": "is empty", " \n": "is empty", "one\ntwo\n": "has 2 lines", "Bearer token": "contains a space",
-		"to\x00k": "contains a space or", strings.Repeat("x", maxTokenBytes+1): "at most",
+		"to\x01k": "contains a space or", strings.Repeat("x", maxTokenBytes+1): "at most",
 	} {
 		file := filepath.Join(t.TempDir(), "token")
 		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
