@@ -20,7 +20,7 @@ VERSIONS    ?= oldest newest nswag
 OLD         ?= last
 NEW         ?= today
 # The Go that builds the published binaries. It must pass "make vulncheck".
-RELEASE_GO  ?= go1.27.3
+RELEASE_GO  ?= go1.27.5
 VERSION     = $(shell sed -n 's/^const Version = "\(.*\)"/\1/p' internal/buildinfo/buildinfo.go)
 PLATFORMS   ?= linux/amd64 linux/arm64 darwin/arm64
 STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
@@ -45,9 +45,7 @@ WANT_TOOLS = $(NEED_TOOLS) $(if $(NO_SKIPS),,|| echo 'The tests that need these 
 # "make dist" and "make docs" install their own tools if root runs them.
 GET_TOOLS = @scripts/deps $$([ $$(id -u) = 0 ] && echo install || echo check) $@
 BUILD_ETCD = $(GO) build -C bench/peers/etcdserver -o ../../../bin/peers/etcd .
-# The race detector of Go 1.26 can crash in virtual time (Go issue 78156).
-RACE_TOOLCHAIN = $(if $(filter go1.26%,$(shell $(GO) env GOVERSION)),GOTOOLCHAIN=go1.27.3)
-WITH_RACE = CGO_ENABLED=1 TESTFLAGS='-race -timeout 40m' $(RACE_TOOLCHAIN)
+WITH_RACE = CGO_ENABLED=1 TESTFLAGS='-race -timeout 40m'
 # "make test" runs all packages but these, which have targets of their own.
 SUITES = attack badnode clients compat disk e2e fault interop jobs load sdk sim slow virtual $(call by_length,lockctl)
 # The packages that do more with LENGTH=long or as root. The halves of .ci/run run them a second time.

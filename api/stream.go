@@ -1,6 +1,6 @@
 package api
 
-import "github.com/go-json-experiment/json/jsontext"
+import "encoding/json/jsontext"
 
 // StreamRequest is one entry of a message that a client sends over GET /v1/stream: a request of
 // the HTTP API, or the cancellation of one.

@@ -2,12 +2,11 @@ package client
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"strings"
 	"unicode"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"lockd/api"
 	"lockd/client/internal/wire"

@@ -13,7 +13,7 @@ trap 'rm -rf "$database"' EXIT
 
 source=$(cd "$database" && go mod download -json "golang.org/x/vulndb@$vulndb" | sed -n 's/^.*"Dir": "\(.*\)",$/\1/p')
 go run "golang.org/x/vulndb/cmd/indexdb@$vulndb" -vulns "$source/data/osv" -out "$database"
-GOBIN=$database go install golang.org/x/vuln/cmd/govulncheck@v1.10.0
+GOBIN=$database go install golang.org/x/vuln/cmd/govulncheck@v1.11.0
 
 code=0
 "$database/govulncheck" -db "file://$database" ./cmd/... ./client/... >"$database/report" || code=$?

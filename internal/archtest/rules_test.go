@@ -19,7 +19,6 @@ const (
 	prom       = "github.com/prometheus"
 	xsys       = "golang.org/x/sys"
 
-	jsonv2     = "github.com/go-json-experiment/json"
 	applyguard = "internal/applyguard"
 	atomicfile = "internal/atomicfile"
 	attributes = "internal/attributes"
@@ -119,8 +118,7 @@ var layers = map[string]layer{
 		inside: []string{"api", "cluster", "fsm/access", "gate", attributes, refusal,
 			"transport/httpapi/internal/admission", "transport/httpapi/internal/problem",
 			"transport/httpapi/internal/readmodel"},
-		outside: []string{jsonv2},
-		never:   []string{"log", "log/slog"},
+		never: []string{"log", "log/slog"},
 	},
 	"transport/httpapi/internal/problem": {inside: []string{"api", "fsm/access", "gate"}, never: []string{"net/http"}},
 	"transport/httpapi/internal/readmodel": {
@@ -131,7 +129,7 @@ var layers = map[string]layer{
 		inside: []string{"api", "cluster", "gate", waitgroup, "transport/httpapi/internal/admission",
 			"transport/httpapi/internal/operation", "transport/httpapi/internal/problem",
 			"transport/httpapi/internal/readmodel"},
-		outside: []string{hclog, prom, jsonv2, "github.com/coder/websocket"},
+		outside: []string{hclog, prom, "github.com/coder/websocket"},
 		never:   []string{"log", "log/slog"},
 	},
 	"transport/httpapi/httpapitest": {
@@ -145,13 +143,12 @@ var layers = map[string]layer{
 		never:   []string{"net", "log", "log/slog"},
 	},
 	"api": {
-		inside:  []string{duration},
-		outside: []string{jsonv2},
-		never:   []string{"net/http", "os", "log", "log/slog"},
+		inside: []string{duration},
+		never:  []string{"net/http", "os", "log", "log/slog"},
 	},
 	"client": {
 		inside:  []string{"api", joblease, patience, refusal, socket, textfile, usertoken, waitgroup},
-		outside: []string{jsonv2, "github.com/coder/websocket", "golang.org/x/text/unicode/norm", xsys},
+		outside: []string{"github.com/coder/websocket", "golang.org/x/text/unicode/norm", xsys},
 		never:   []string{"log"},
 	},
 	"cmd/lockctl": {

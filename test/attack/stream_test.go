@@ -2,6 +2,7 @@ package attack
 
 import (
 	"context"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"net/http"
@@ -10,7 +11,6 @@ import (
 	"sync"
 
 	"github.com/coder/websocket"
-	"github.com/go-json-experiment/json"
 )
 
 // request is one request of a stream.

@@ -154,7 +154,7 @@ func TestAGoChangeRemovesALineIfItBreaksAProgram(t *testing.T) {
 
 func exportsOf(t *testing.T, source string) []string {
 	root := t.TempDir()
-	write(t, filepath.Join(root, "go.mod"), "module m\n\ngo 1.26\n")
+	write(t, filepath.Join(root, "go.mod"), "module m\n\ngo 1.27\n")
 	write(t, filepath.Join(root, "p.go"), "package p; "+source)
 	return goExports(t, root, ".")
 }

@@ -3,11 +3,10 @@ package operation
 import (
 	"context"
 	"encoding/binary"
+	"encoding/json/jsontext"
 	"errors"
 	"net/http"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"lockd/api"
 	"lockd/cluster"

@@ -1,11 +1,10 @@
 package operation
 
 import (
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"sync/atomic"
 	"time"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"lockd/api"
 )
