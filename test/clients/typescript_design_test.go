@@ -15,6 +15,7 @@ func TestNodeFollowsTheDesign(t *testing.T) {
 	for _, name := range []string{
 		"freesLocks", "rotatesTwice", "silentIdleConnections", "silentWhileWaiting", "fragmentsAndPings",
 		"closesWithTheRelease", "releaseFindsNoSession", "usesTheTestNode", "readsOnlyUTF8",
+		"refusesAWrongAcceptKey", "readsAMessageThatArrivesWithTheHandshake", "answersACloseFrame",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

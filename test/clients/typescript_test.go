@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -99,6 +100,28 @@ func TestNodeKeepsEqualRunsOfTwoClustersApart(t *testing.T) {
 	other.StartAll()
 	x.env = append(x.env, "OTHER="+other.URLs())
 	x.start(job{}).want("ok")
+}
+
+func TestNodeOpensAStreamThroughAProxy(t *testing.T) {
+	x := nodeTrial(t, "streamThroughAProxy")
+	x.command = x.withHosts(x.command, "127.0.0.1")
+	closedPort := real.Ports(t, 1)
+	x.env = append(x.env, fmt.Sprint("LOCKD_ADDR=http://locks:", closedPort), "NODE_URL="+x.Leader().URL,
+		"NO_PROXY=", "no_proxy=")
+	x.start(job{}).want("ok")
+}
+
+func TestNodeOpensAStreamThroughATunnel(t *testing.T) {
+	needDrivers(t)
+	t.Parallel()
+	x := newTrial(t, []string{"node", nodeProject + "/cases.mjs", "reportedBreak"}, true)
+	x.command = x.withHosts(x.command, "127.0.0.9") // which refuses connections
+	x.env = append(x.env, "LOCKD_ADDR="+strings.ReplaceAll(x.URLs(), "127.0.0.1", "locks"),
+		"LOCKD_CREDENTIALS="+real.Credentials(), "HTTPS_PROXY="+x.startProxy(), "NO_PROXY=", "no_proxy=")
+	d := x.start(job{})
+	d.want("ready")
+	x.breakLock()
+	d.tell("go").want("ok")
 }
 
 // The crowd keeps two cores busy, so this test is not parallel.

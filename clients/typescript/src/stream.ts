@@ -119,7 +119,10 @@ export class Stream {
     this.#pingedAt = undefined;
     try {
       for (const [opcode, payload] of this.#reader.read(chunk)) {
-        if (opcode === Opcode.Close) return this.close("failed");
+        if (opcode === Opcode.Close) {
+          this.#writeFrame(Opcode.Close, payload.subarray(0, 2)); // the reply repeats the status code
+          return this.close("failed");
+        }
         if (opcode === Opcode.Ping) this.#writeFrame(Opcode.Pong, payload);
         if (opcode === Opcode.Text) JSON.parse(payload.toString()).forEach((entry: Json) => this.#dispatch(entry));
       }

@@ -1,5 +1,5 @@
 // The handshake and the frames of a WebSocket (RFC 6455).
-import { randomBytes, randomInt } from "node:crypto";
+import { hash, randomBytes, randomInt } from "node:crypto";
 import type { Socket } from "node:net";
 import type { StartRequest } from "./connections.js";
 import { ATTEMPT_MS } from "./limits.js";
@@ -7,6 +7,8 @@ import { clearTimeout, setTimeout } from "./timers.js";
 
 export enum Opcode { Text = 1, Close = 8, Ping = 9, Pong = 10 }
 
+/** The server proves that it has read the handshake with a hash of the key and this text. */
+const ACCEPT_SUFFIX = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 const FINAL = 0x80;
 const MASKED = 0x80;
 /** In place of a length, these announce one of 16 or 64 bits. */
@@ -17,15 +19,20 @@ const MAX_MESSAGE_BYTES = 64 << 20;
 const headerSize = (lengthCode: number): number => (lengthCode === LENGTH_64 ? 10 : lengthCode === LENGTH_16 ? 4 : 2);
 
 export async function handshake(start: StartRequest, address: string): Promise<Socket> {
+  const key = randomBytes(16).toString("base64");
   const request = start("GET", address + "/v1/stream", {
     Connection: "Upgrade",
     Upgrade: "websocket",
     "Sec-WebSocket-Version": "13",
-    "Sec-WebSocket-Key": randomBytes(16).toString("base64"),
+    "Sec-WebSocket-Key": key,
   }, "streams");
   const timer = setTimeout(() => request.destroy(), ATTEMPT_MS).unref();
   return new Promise<Socket>((resolve, reject) => {
-    request.on("upgrade", (_, stream, head) => {
+    request.on("upgrade", (response, stream, head) => {
+      if (response.headers["sec-websocket-accept"] !== hash("sha1", key + ACCEPT_SUFFIX, "base64")) {
+        stream.destroy();
+        return reject(new Error("the response to the handshake has a wrong Sec-WebSocket-Accept"));
+      }
       stream.unshift(head);
       resolve(stream.on("error", reject).unref());
     });

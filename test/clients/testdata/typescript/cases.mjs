@@ -7,6 +7,7 @@ import { createRequire } from "node:module";
 import { setTimeout as sleep } from "node:timers/promises";
 import { inspect } from "node:util";
 import * as esm from "lockd";
+import { startRelay } from "./relay.mjs";
 
 const { Client, LockLost, Refused } = esm;
 const LONG = { ttlMs: 300_000 };
@@ -168,6 +169,24 @@ const cases = {
     const options = { shared: true, limit: 1, waitMs: 0 };
     await Promise.all([client.lock("prod/db", options), client.lock("prod/db", options)]);
     assert.match((await warned)[0].message, /ignores limit 1/);
+  },
+
+  // A node accepts a whole URL in place of a path, so a relay before it serves as a proxy.
+  async streamThroughAProxy() {
+    const { url, links } = await startRelay(process.env.NODE_URL);
+    process.env.HTTP_PROXY = url;
+    await new Client(LONG).withLock("prod/db", {}, async () => {
+      const isStream = ({ sent }) => sent.startsWith(`GET ${process.env.LOCKD_ADDR}/v1/stream `);
+      while (!links.some((link) => isStream(link) && link.received.includes('"alive"'))) await sleep(50);
+    });
+  },
+
+  // The next keepalive is far away, so only a stream can report the break.
+  async reportedBreak() {
+    const lock = await new Client(LONG).lock("prod/db");
+    const lost = once(lock.signal, "abort");
+    await awaitFault();
+    await lost;
   },
 
   async twoClusters() {

@@ -51,6 +51,23 @@ async function relayedClient(onLink, options) {
   return { client: new Client({ ...LONG, addresses: [url], ...options }), links };
 }
 
+/**
+ * Takes a lock, and returns the connection of its first stream. edit changes the node's response to the handshake.
+ * @type {(edit: (response: string) => string) => Promise<import("./relay.mjs").Link>}
+ */
+async function firstStream(edit) {
+  const isUpgrade = (text) => text.startsWith("HTTP/1.1 101");
+  const { client, links } = await relayedClient((link) => {
+    link.deliver = (chunk) => {
+      const text = chunk.toString("latin1");
+      link.client.write(isUpgrade(text) ? edit(text) : text, "latin1");
+    };
+  });
+  await client.lock("a");
+  await until(() => links.some(({ received }) => isUpgrade(received)));
+  return links.find(({ received }) => isUpgrade(received));
+}
+
 /** A client that takes silence for a slow disk waits 30 s, and so fails with this option. */
 const IMPATIENT = { timeoutMs: 25_000 };
 
@@ -149,6 +166,32 @@ const cases = {
     const lost = once(gate.signal, "abort");
     await asAdmin("POST", "/v1/locks/break", { ref: "a", token: gate.token, reason: "test" });
     await lost;
+  },
+
+  async refusesAWrongAcceptKey() {
+    const link = await firstStream((response) => response.replace(/(Accept: )\S+/i, `$1${"A".repeat(27)}=`));
+    await until(() => link.client.destroyed || !link.sent.endsWith("\r\n\r\n"));
+    assert(link.sent.endsWith("\r\n\r\n"), "the client has sent a frame");
+  },
+
+  async readsAMessageThatArrivesWithTheHandshake() {
+    const malformed = "\x81\x01x";
+    const link = await firstStream((response) => response.replace("\r\n\r\n", `\r\n\r\n${malformed}`));
+    await until(() => link.client.destroyed || link.received.includes('"alive"'));
+    assert.doesNotMatch(link.received, /"alive"/);
+  },
+
+  async answersACloseFrame() {
+    const link = await firstStream((response) => response);
+    await until(() => link.received.includes('"alive"'));
+    assert.doesNotMatch(link.sent, /deflate/);
+    link.isSilent = true;
+    const [CLOSE, GOING_AWAY] = [0x88, [0x03, 0xe9]];
+    link.client.write(Buffer.from([CLOSE, GOING_AWAY.length, ...GOING_AWAY]));
+    await until(() => link.client.destroyed);
+    const frame = Buffer.from(link.sent.slice(-8), "latin1");
+    const [mask, payload] = [frame.subarray(2, 6), frame.subarray(6)];
+    assert.deepEqual([frame[0], ...payload.map((byte, i) => byte ^ mask[i])], [CLOSE, ...GOING_AWAY]);
   },
 
   async closesWithTheRelease() {
