@@ -13,17 +13,18 @@ const quiet = { stdio: ["ignore", 2, 2] };
 // undo those of the outer npm, which this one inherits.
 if (!existsSync(tsc) || !existsSync("node_modules/@types/node")) {
   const flags = "--prefix . --global=false --location=project --dry-run=false --package-lock --include=dev";
-  execSync(`npm ci ${flags} --ignore-scripts --no-audit --no-fund`, quiet);
+  // The compiler's binary for this platform is an optional dependency.
+  execSync(`npm ci ${flags} --include=optional --ignore-scripts --no-audit --no-fund`, quiet);
 }
 
 rmSync("dist", { recursive: true, force: true });
 execFileSync(process.execPath, [tsc], quiet);
-const commonJS = "--module commonjs --moduleResolution node10 --esModuleInterop --outDir dist/cjs --noCheck";
+const commonJS = "--module commonjs --moduleResolution bundler --outDir dist/cjs --noCheck";
 execFileSync(process.execPath, [tsc, ...commonJS.split(" ")], quiet);
 writeFileSync("dist/cjs/package.json", '{ "type": "commonjs" }\n');
 
-// The declarations must compile with tsc's defaults, whose target knows neither "#private" nor
-// Symbol.asyncDispose. Without "#private", the classes of both forms are also assignable to each other.
+// The declarations must compile with tsc's defaults, whose libraries lack Symbol.asyncDispose.
+// Without "#private", the classes of both forms are assignable to each other.
 for (const file of readdirSync("dist", { recursive: true }).filter((name) => name.endsWith(".d.ts"))) {
   const libraries = '/// <reference lib="es2020" />\n/// <reference lib="esnext.disposable" />\n';
   const text = readFileSync(join("dist", file), "utf8").replace(/^ *#private;\r?\n/gm, "");

@@ -8,10 +8,8 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
-	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -48,19 +46,6 @@ func pemOf(c *tls.Certificate) string {
 	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Leaf.Raw}))
 }
 
-// needsRoot reports whether the driver runs on a Node.js without allowPartialTrustChain, as in "make versions".
-func (x *trial) needsRoot() bool {
-	if x.language != "TypeScript" {
-		return false
-	}
-	version, err := exec.Command("node", "--version").Output()
-	x.must(err)
-	var major, minor int
-	_, err = fmt.Sscanf(string(version), "v%d.%d", &major, &minor)
-	x.must(err)
-	return major == 20 && minor < 18 || major == 21 || major == 22 && minor < 9
-}
-
 func trustsIntermediateCA(x *trial) {
 	root := x.issueCA("root", nil)
 	intermediate := x.issueCA("intermediate", root)
@@ -71,9 +56,6 @@ func trustsIntermediateCA(x *trial) {
 	certificate.Certificate = certificate.Certificate[:2] // nodes do not send the root
 	node, ca := x.Followers()[0], pemOf(intermediate)
 	x.restartWithCertificate(node, *certificate, []byte(ca))
-	if x.needsRoot() {
-		ca += pemOf(root)
-	}
 
 	var own api.Credentials
 	x.must(api.Unmarshal([]byte(real.Credentials()), &own))

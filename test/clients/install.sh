@@ -28,7 +28,8 @@ mypy --strict --python-version 3.9 python/lockd crowd.py
 (cd typescript && rm -rf ./*.tgz node_modules dist && npm pack --silent)
 echo '{}' >package.json
 npm install --silent ./typescript/lockd-*.tgz
-typescript/node_modules/.bin/tsc --strict --target es2022 --module nodenext --lib esnext \
+# With this target, tsc compiles `await using`, and so a block checks its lock.
+typescript/node_modules/.bin/tsc --strict --target es2025 --lib esnext --module nodenext --types node \
 	--typeRoots typescript/node_modules/@types driver.mts crowd.mts example.mts
 
 # Jest and esbuild. The tests in this folder find the package two folders up.

@@ -42,8 +42,8 @@ func TestNodeToolsCanUseThePackage(t *testing.T) {
 	for name, tool := range map[string]struct{ script, want string }{
 		"Jest": {`node_modules/.bin/jest --detectOpenHandles --testMatch '**/*.test.cjs'`, "3 passed, 3 total"},
 		"tsc":  {`"$1" --module commonjs commonjs.ts; node commonjs.js`, "1 compiled\n"},
-		"esbuild": {`node_modules/.bin/esbuild bundled.mts --bundle --platform=node --format=esm --target=node20 |
-			node --input-type=module`, "inside true\nlost true\nadvice true\nadvice true\n"},
+		"esbuild": {`node_modules/.bin/esbuild bundled.mts --bundle --platform=node --format=esm --target=node26 \
+			--supported:using=false | node --input-type=module`, "inside true\nlost true\nadvice true\nadvice true\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			x := nodeTrial(t, "")

@@ -30,7 +30,7 @@ choose_oldest() {
 }
 
 choose_newest() {
-	go=go1.27.3 python='*' node='*' typescript=latest java='*'
+	go=go1.27.5 python='*' node='*' typescript=latest java='*'
 }
 
 install_languages() {
@@ -74,7 +74,7 @@ test_clients() {
 	"${go_test[@]}" -count=1 ./client/... ./test/sdk
 	without_warnings '^\[WARNING\] (?!Tests run:)' make java # some tests skip an old JDK
 	make clients
-	"$tsc" --noEmit --strict --target es2022 --module nodenext --lib esnext --types node \
+	"$tsc" --noEmit --strict --target esnext --module nodenext --types node \
 		--typeRoots build/clients/typescript/node_modules/@types build/clients/{driver,example}.mts
 }
 

@@ -19,6 +19,9 @@ func typescriptExports(t *testing.T, testdata string) []string {
 	output(t, real.Root(), "cp", "-R", filepath.Join("clients", "typescript"), client)
 	output(t, client, "cp", filepath.Join(testdata, "exports.mjs"), ".")
 	output(t, client, "npm", "ci", "--prefer-offline", "--no-audit", "--no-fund") // it also runs tsc
+	// exports.mjs needs the compiler's API, which TypeScript 7 no longer offers in a stable form.
+	output(t, client, "npm", "install", "--no-save", "--ignore-scripts", "--prefer-offline", "--no-audit", "--no-fund",
+		"typescript6@npm:typescript@6.0.3")
 	return lines(output(t, client, "node", "exports.mjs"))
 }
 

@@ -26,3 +26,9 @@ func TestAMissingToolIsAWarningExceptWithNoSkips(t *testing.T) {
 	c.write("scripts/test-without-skips", "#!/bin/sh\n")
 	c.fails(withoutLinters+"make e2e GO=echo NO_SKIPS=1", "run 'make deps SUITE=e2e'")
 }
+
+func TestAnOldNodeJSCountsAsMissing(t *testing.T) {
+	c := newClone(t)
+	const withNode = `mkdir -p old && printf '#!/bin/sh\necho v24.1.0\n' >old/node && chmod +x old/node && PATH=$PWD/old:$PATH `
+	c.fails(withNode+"scripts/deps check lint", "Node.js 26")
+}

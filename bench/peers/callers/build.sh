@@ -23,7 +23,7 @@ mkdir -p "$package"
 rm -rf "$package/src"
 cp -r "$root"/clients/typescript/{src,build.mjs,*.json} "$package"
 npm_config_update_notifier=false node "$package/build.mjs"
-"$package/node_modules/.bin/tsc" --strict --skipLibCheck --target es2022 --module nodenext --lib esnext \
+"$package/node_modules/.bin/tsc" --strict --skipLibCheck --target esnext --module nodenext --types node \
 	--typeRoots "$package/node_modules/@types" callers.mts etcd_callers.mts
 
 go build -C "$here" -o "$PWD/callers" .

@@ -20,7 +20,7 @@ async function hold(client: Client) {
   await using lock = await take(client);
   console.log(`held ${lock.token} ${lock.slot} ${lock.previous?.end ?? "-"}`);
   lock.signal.addEventListener("abort", () => done || console.log("lost"));
-  let line: string;
+  let line: string | undefined;
   while ((line = (await lines.next()).value) === "check") console.log(`valid ${lock.token}`);
   done = true;
   if (line === "throw") throw "thrown";

@@ -2,7 +2,7 @@
 // It runs in the folder of the built package.
 import { fileURLToPath } from "node:url";
 import * as lockd from "lockd";
-import ts from "typescript";
+import ts from "typescript6";
 
 const options = { module: ts.ModuleKind.NodeNext, strict: true, lib: ["lib.esnext.d.ts"] };
 const importer = fileURLToPath(import.meta.url);

@@ -43,7 +43,7 @@ func TestAClientFromOpenAPITypeScriptTakesALock(t *testing.T) {
 	dir := copyOf(t, "testdata/typescript")
 	run(t, dir, "npm", "ci", "--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund")
 	run(t, dir, "node_modules/.bin/openapi-typescript", description(), "-o", "lockd.ts")
-	run(t, dir, "node_modules/.bin/tsc", "--strict", "--target", "es2022", "--module", "nodenext", "main.ts")
+	run(t, dir, "node_modules/.bin/tsc", "--strict", "--target", "esnext", "--module", "nodenext", "main.ts")
 	checkProgram(t, dir, "node", "main.js")
 }
 

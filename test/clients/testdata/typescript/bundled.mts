@@ -1,4 +1,4 @@
-// The test bundles this with esbuild, as an ES module, which has no "require".
+// The test bundles this with esbuild, as an ES module, which has no "require". It also compiles `using`.
 import { Client, LockLost } from "lockd";
 
 await using client = new Client();

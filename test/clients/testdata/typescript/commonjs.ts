@@ -1,4 +1,4 @@
-// The test compiles this with "tsc --module commonjs" and no other option, so the target is ES5.
+// The test compiles this with "tsc --module commonjs" and no other option.
 import { Client, type Holder, type Lock } from "lockd";
 
 const client = new Client();
