@@ -43,6 +43,9 @@ const (
 	HeaderLeader = "Lockd-Leader"
 	// HeaderStaleness is how old a stale answer may be, in milliseconds.
 	HeaderStaleness = "Lockd-Staleness-Ms"
+	// HeaderClientID is a header of requests, and of the handshake of a stream: 16 random hexadecimal digits that
+	// make several sessions one client (rule 32). A client with one session needs none.
+	HeaderClientID = "Lockd-Client-Id"
 )
 
 // The media types of answers.

@@ -17,6 +17,9 @@ info:
     leader. A client may choose the request id. Responses with status 429 and 503 have Retry-After. A header of more than 32 KiB,
     with cookies and tokens, is `431 header_too_large`.
 
+    A program that uses one run id in several of its sessions sends the same Lockd-Client-Id, 16 random hexadecimal
+    digits, with each request. Those sessions then count as one client (rule 32).
+
     If the cluster requires authentication, send a user's API token; lists show what that user may read. Otherwise the
     cluster listens on loopback only, and needs no token. See rule 16 in docs/RULES.md.
 security: [{bearer: []}, {basic: []}, {}]
@@ -891,9 +894,11 @@ paths:
       operationId: releaseRunByParam
       summary: Release everything that a run holds, and withdraw its request
       description: |
-        The sessions to which the holds belonged count them as lost, so that a client that is still alive learns of it.
+        If the run holds or waits in a session of another client, the response is `not_held` with `same_run`, and
+        nothing is released (rule 32). The run's own client names its `session`, which then counts the holds as lost.
       parameters:
         - $ref: '#/components/parameters/RunParam'
+        - $ref: '#/components/parameters/OwnSession'
       responses:
         "200":
           description: Released.
@@ -904,6 +909,8 @@ paths:
         "400": {$ref: '#/components/responses/InvalidRequest'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
+        "404": {$ref: '#/components/responses/SessionNotFound'}
+        "409": {$ref: '#/components/responses/Refused'}
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
@@ -937,9 +944,11 @@ paths:
       operationId: releaseRun
       summary: Release everything that a run holds, and withdraw its request
       description: |
-        The sessions to which the holds belonged count them as lost, so that a client that is still alive learns of it.
+        If the run holds or waits in a session of another client, the response is `not_held` with `same_run`, and
+        nothing is released (rule 32). The run's own client names its `session`, which then counts the holds as lost.
       parameters:
         - $ref: '#/components/parameters/RunPath'
+        - $ref: '#/components/parameters/OwnSession'
       responses:
         "200":
           description: Released.
@@ -950,6 +959,8 @@ paths:
         "400": {$ref: '#/components/responses/InvalidRequest'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
+        "404": {$ref: '#/components/responses/SessionNotFound'}
+        "409": {$ref: '#/components/responses/Refused'}
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
@@ -2004,6 +2015,7 @@ components:
     UserPath: {name: name, in: path, required: true, description: The name of the user, schema: {type: string}}
     UserParam: {name: user, in: query, description: 'The name of a user, or nobody. The default is the caller', schema: {type: string}}
     SessionPath: {name: id, in: path, required: true, description: The session's id, schema: {type: string, minLength: 1}}
+    OwnSession: {name: session, in: query, description: 'The session of the caller, if the run has its holds there', schema: {$ref: '#/components/schemas/SessionId'}}
     KeyParam: {name: key, in: query, description: 'Show this key instead of a page of keys. `after` and `limit` then choose a page of its holders and waiting requests', schema: {type: string, minLength: 1, maxLength: 512}}
     RefParam: {name: ref, in: query, description: 'Show this reference instead of a page of references. `after` and `limit` then choose a page of its holders and waiting requests', schema: {type: string, minLength: 1}}
     Prefix: {name: prefix, in: query, description: Only names that begin with this text, schema: {type: string, maxLength: 512}}
@@ -2464,6 +2476,7 @@ components:
         kept: {$ref: '#/components/schemas/Kept'}
         failure: {$ref: '#/components/schemas/Failure'}
         to_be_kept: {type: boolean, description: The hold will be kept when it leaves its session}
+        stopping_run_id: {$ref: '#/components/schemas/RunId', description: 'The run whose hold was broken. The name is blocked until that run has let go, for 10 s at most (rule 33)'}
         freeze: {type: boolean, description: 'Only nodes of 0.9.0 send it. Skip this entry, which is not a hold: the accompanying `freezes` describes the freeze'}
     Hold:
       allOf: [{$ref: '#/components/schemas/HoldFields'}]
@@ -2479,6 +2492,7 @@ components:
       properties:
         request: {$ref: '#/components/schemas/RequestNumber'}
         parked: {$ref: '#/components/schemas/Parked'}
+        same_run: {$ref: '#/components/schemas/SameRun'}
         pool_size: {type: integer, minimum: 1, description: The number of references from which the request wants `any`. GET /v1/runs names them}
         reason: {type: string, description: The first 128 bytes. GET /v1/runs returns the full text}
         where: {$ref: '#/components/schemas/Where'}
@@ -2500,6 +2514,7 @@ components:
         frozen_by: {$ref: '#/components/schemas/FrozenBy'}
         client: {$ref: '#/components/schemas/ClientInfo'}
         promoted_by: {$ref: '#/components/schemas/BrokenBy'}
+    SameRun: {type: boolean, description: 'The same run is at work elsewhere: another client holds or waits for the name with this run id (rule 32)'}
     BlockedBy: {type: array, maxItems: 10, description: 'The first runs for which the request waits: holders, then earlier waiters', items: {$ref: '#/components/schemas/RunId'}}
     MoreBlockers: {type: boolean, description: There are more runs than `blocked_by` lists}
     HolderCount: {type: integer, minimum: 0, description: 'How many holders there are on all pages, including ended holds that still block the name'}
@@ -2799,6 +2814,7 @@ components:
         result: {type: string, const: queued}
         position: {type: integer, minimum: 1}
         waiting: {type: integer, minimum: 1}
+        same_run: {$ref: '#/components/schemas/SameRun'}
         wait_left_ms:
           description: The request waits at least this long. If the leader crashes, the next one gives every request its full wait again
           type: integer
@@ -2949,6 +2965,7 @@ components:
         hold_count: {type: integer, minimum: 0, description: How many holds the run has on all pages}
         next: {type: string}
         request: {$ref: '#/components/schemas/RunRequest'}
+        duplicates: {type: array, maxItems: 16, items: {$ref: '#/components/schemas/RunRequest'}, description: 'The requests that wait for another client of the run, oldest first (rule 32)'}
     ReleasedCount:
       type: object
       required: [released]
@@ -3558,6 +3575,7 @@ components:
         waited_ms: {$ref: '#/components/schemas/Milliseconds'}
         withdrawn: {type: boolean, description: 'The request left the queue because its names were released or an operator removed it, or it was granted and lost before the node could report the grant'}
         removed: {type: boolean, description: 'An operator has withdrawn the request. Do not queue again'}
+        same_run: {$ref: '#/components/schemas/SameRun'}
         repeated: {type: boolean, description: 'An earlier copy of the command was refused. The response names what is in the way now, which may be nothing'}
         attempting_run_id: {$ref: '#/components/schemas/RunId'}
         refs: {type: array, items: {$ref: '#/components/schemas/Reference'}}

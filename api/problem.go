@@ -209,6 +209,9 @@ type Problem struct {
 	// Repeated says that an earlier copy of the command was refused (rule 12). The answer names what is in
 	// the way now, which may be nothing.
 	Repeated bool `json:"repeated,omitzero"`
+	// SameRun says that another client of the same run holds or waits for the name (rule 32). It is the cause of
+	// an occupied or a not_held.
+	SameRun bool `json:"same_run,omitzero"`
 	// AttemptingRunID is the run of a not_held request, and Refs what it does not hold.
 	AttemptingRunID string   `json:"attempting_run_id,omitzero"`
 	Refs            []string `json:"refs,omitzero"`

@@ -40,6 +40,8 @@ type RunState struct {
 	Next string `json:"next,omitzero"`
 	// Request is nil unless the run waits.
 	Request *RunRequest `json:"request,omitzero"`
+	// Duplicates are the requests that wait for another client of the run, oldest first (rule 32).
+	Duplicates []RunRequest `json:"duplicates,omitzero"`
 	// Hidden says that the run holds or wants names that the caller may not read. They are left out.
 	Hidden bool `json:"hidden,omitzero"`
 }

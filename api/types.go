@@ -106,6 +106,8 @@ type Hold struct {
 	Kept     bool   `json:"kept,omitzero"`
 	Failure  string `json:"failure,omitzero"`
 	ToBeKept bool   `json:"to_be_kept,omitzero"`
+	// StoppingRunID is the run whose hold was broken, while the name waits for that run to let go (rule 33).
+	StoppingRunID string `json:"stopping_run_id,omitzero"`
 	// Freeze says that this is no hold. Only nodes of 0.9.0 send such an entry, in a Conflict or in
 	// LockState.CoveredBy. Skip it: the field Freezes beside it describes the freeze.
 	Freeze bool `json:"freeze,omitzero"`
@@ -148,6 +150,8 @@ type Wait struct {
 	PoolSize int `json:"pool_size,omitzero"`
 	// Parked says that fewer than Any of them are in service. The request then keeps none from others.
 	Parked bool `json:"parked,omitzero"`
+	// SameRun says that the request waits for another client of its own run, and blocks no other request (rule 32).
+	SameRun bool `json:"same_run,omitzero"`
 	// PromotedBy is nil unless an operator has put the request ahead of the ordinary ones.
 	PromotedBy *BrokenBy `json:"promoted_by,omitzero"`
 	// Where is nil unless the request selects among the resources below the reference. It then has no PoolSize.
@@ -194,4 +198,6 @@ type QueuedAnswer struct {
 	Waiting    uint32 `json:"waiting"`
 	WaitLeftMS int64  `json:"wait_left_ms"`
 	Session    string `json:"session"`
+	// SameRun says that the request waits for another client of its own run (rule 32).
+	SameRun bool `json:"same_run,omitzero"`
 }

@@ -135,6 +135,7 @@ func commandFields(c *coder, x *gate.Command) {
 	integer(c, 3, &x.Acked)
 	integers(c, 4, &x.Done)
 	message(c, 5, &x.Caller, callerFields)
+	integer(c, 6, &x.ClientID)
 	operationField(c, &x.Op)
 }
 
@@ -362,6 +363,7 @@ func resultFields(c *coder, x *gate.Result) {
 	text(c, 28, &x.Values)
 	messages(c, 29, &x.Freezes, freezeFields)
 	integer(c, 30, &x.BuildNumber)
+	boolean(c, 31, &x.SameRun)
 }
 
 func grantFields(c *coder, x *gate.Grant) {
@@ -441,6 +443,15 @@ func holdFields(c *coder, x *gate.Hold) {
 	pointer(c, 18, &x.Keep, keepFields)
 	pointer(c, 19, &x.Unrepaired, unrepairedFields)
 	integer(c, 20, &x.Waited)
+	pointer(c, 21, &x.Stopping, stoppingFields)
+	boolean(c, 22, &x.HasRepaired)
+}
+
+func stoppingFields(c *coder, x *gate.Stopping) {
+	text(c, 1, &x.Run)
+	message(c, 2, &x.Session, sessionIDFields)
+	integer(c, 3, &x.Token)
+	integer(c, 4, &x.LockDelay)
 }
 
 func unrepairedFields(c *coder, x *gate.Unrepaired) {
@@ -470,6 +481,7 @@ func endingFields(c *coder, x *gate.Ending) {
 	integer(c, 4, &x.EndedAt)
 	pointer(c, 5, &x.By, breakerFields)
 	text(c, 6, &x.Failure)
+	boolean(c, 7, &x.Overlooked)
 }
 
 func breakerFields(c *coder, x *gate.Breaker) {
@@ -540,6 +552,7 @@ func sessionFields(c *coder, x *gate.Session) {
 	integer(c, 7, &x.At)
 	integer(c, 8, &x.Restart)
 	sharedText(c, 9, &x.User)
+	integer(c, 10, &x.ClientID)
 }
 
 func acksFields(c *coder, x *gate.Acks) {
@@ -587,6 +600,7 @@ func requestFields(c *coder, x *gate.Request) {
 	text(c, 22, &x.Nesting.Runs)
 	text(c, 23, &x.Nesting.Through)
 	boolean(c, 24, &x.Replaced)
+	boolean(c, 25, &x.Deferred)
 	c.require(len(x.Wants) > 0, "names")
 }
 

@@ -39,6 +39,9 @@ func (t *Table) acquire(cmd *Command, op *Acquire) Result {
 	if op.Resume != 0 {
 		return t.resume(cmd, op, r)
 	}
+	if result, isDecided := t.decideDuplicate(cmd, op, r); isDecided {
+		return result
+	}
 	c, isAffordable := t.newClaim(r, &t.budget.search)
 	if !isAffordable {
 		return t.tooCostly(r)
@@ -116,18 +119,23 @@ func (s *state) newRequest(cmd *Command, op *Acquire) (r *Request, heldLimit uin
 	if r.isUnresolved() && s.holdsAny(r.Owner()) {
 		names = s.resolve(r, MaxResources).Wants
 	}
-	limit, ok := s.limitFor(r.Owner(), op, names)
+	limit, ok := s.limitFor(r.Owner(), cmd, op, names)
 	if !ok {
 		return nil, limit
 	}
-	r.Limit = limit
-	if want := (Want{Name: op.Wants[0].Name, Mode: keyMode(limit)}); want.Name.Kind == Key && want != op.Wants[0] {
-		r.Wants = []Want{want}
-	}
+	r.setLimit(limit)
 	if op.Any > 0 && op.TTL > 0 {
 		r.Session = s.formerSession(r.Owner(), names) // until enterSession decides
 	}
 	return r, 0
+}
+
+// setLimit also gives a request for a key the mode that the limit implies.
+func (r *Request) setLimit(limit uint32) {
+	r.Limit = limit
+	if want := (Want{Name: r.Wants[0].Name, Mode: keyMode(limit)}); want.Name.Kind == Key && want != r.Wants[0] {
+		r.Wants = []Want{want}
+	}
 }
 
 // take grants an acquire that need not wait.
@@ -278,6 +286,7 @@ func (t *Table) replace(own, h *Hold, r *Request) {
 	t.notePassable(h)
 	t.noteService(h)
 	t.noteService(own)
+	t.noteRun(own.Owner())
 	t.dropHold(own)
 	t.remember(&Ending{Hold: own, End: EndReplaced}, 0)
 	t.putHold(h)
@@ -346,8 +355,14 @@ func (t *Table) nextToken() uint64 {
 // resume answers a copy of an acquire that is known to have been queued. It
 // reports what became of the request and takes nothing.
 func (t *Table) resume(cmd *Command, op *Acquire, asked *Request) Result {
-	if r := t.request(op.Resume); r != nil && r.Owner() == asked.Owner() {
+	from := t.senderOf(cmd)
+	if r := t.request(op.Resume); r != nil && r.Owner() == asked.Owner() && !t.isElsewhere(from, r.Session) {
 		return t.rejoin(cmd, op, r)
+	}
+	if t.isDuplicate(from, asked) {
+		result := t.refuseDuplicate(from, asked)
+		result.Withdrawn = true
+		return result
 	}
 	c := t.claimOf(asked)
 	if c.held() && grantedBy(c.own, op.Resume) {
@@ -436,6 +451,9 @@ func (v *View) Refusal(cmd *Command) (answer Result, refused bool) {
 	}
 	if _, ok := s.checkBuildNumber(cmd, r); !ok {
 		return Result{}, false
+	}
+	if from := s.senderOf(cmd); s.isDuplicate(from, r) {
+		return s.refuseDuplicate(from, r), true
 	}
 	search := newSearchBudget(s)
 	c, isAffordable := s.newClaim(r, &search)

@@ -96,3 +96,18 @@ const (
 	// TrimHistory also forgets names whose last holder ended badly.
 	badEndingsAreTrimmed behaviour = 5
 )
+
+// Level 6
+const (
+	// Rule 20: a break leaves the window of min_hold in effect, under a new token.
+	breaksKeepWindow behaviour = 6
+	// Rule 28: a cycle through a nested run is a deadlock (nested_cycles.go).
+	outerRunsWait behaviour = 6
+	// Rule 32: another client of a run can neither take over nor release what the run has in a session
+	// (duplicates.go).
+	clientsKeepTheirHolds behaviour = 6
+	// Rule 33: a broken hold blocks its name until its job has let go (stopping.go).
+	breaksWaitForHolder behaviour = 6
+	// Rule 34: every holder is told of a writer's bad ending until a writer has finished.
+	writersEndingsLast behaviour = 6
+)

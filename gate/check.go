@@ -18,6 +18,9 @@ func (t *Table) Check() error {
 		if c.tasks.Len() == 0 && !c.mayWait(r) {
 			c.fail("request %d of %q is not allowed but waits", r.Number, r.Run)
 		}
+		if r.Deferred && c.tasks.Len() == 0 && c.nextAdmissible(r.Owner()) == r {
+			c.fail("request %d of %q is no duplicate but is deferred", r.Number, r.Run)
+		}
 		wholePool := c.resolve(r, MaxResources) // so that a wrong shortlist shows
 		if c.tasks.Len() == 0 && c.grantable(wholePool) != nil {
 			c.fail("request %d of %q is grantable but waits", r.Number, r.Run)
@@ -142,6 +145,8 @@ func (c *checker) hold(h *Hold) {
 		c.fail("%v: token %d has no run and no ending", h.Name, h.Token)
 	case h.isClosed() && h.Delay == 0 && h.Window == nil:
 		c.fail("%v: token %d keeps it closed for ever", h.Name, h.Token)
+	case h.Stopping != nil && (h.Ended != EndBroken || h.Delay == 0):
+		c.fail("%v: token %d waits for a job without a break or a timer", h.Name, h.Token)
 	case !h.Session.IsZero() && c.session(h.Session) == nil && !c.isLeftOver(h.Session):
 		c.fail("%v: session %v of token %d is gone", h.Name, h.Session, h.Token)
 	case h.Name.Kind == Reference && h.Limit != 0 && (h.Limit == 1 || h.Limit > MaxLimit || h.Mode != Shared):
@@ -204,6 +209,8 @@ func (c *checker) indexes() {
 		{"holds by run", sameHolds(now.holdsByRun.All, anew.holdsByRun.All)},
 		{"holds by session", sameHolds(now.holdsBySession.All, anew.holdsBySession.All)},
 		{"lock delays", sameItems(now.lockDelays.All, anew.lockDelays.All)},
+		{"stopping holds", sameItems(now.stopping.All, anew.stopping.All)},
+		{"deferred requests", sameItems(now.deferred.All, anew.deferred.All)},
 		{"requests by run", sameItems(now.requestsByRun.All, anew.requestsByRun.All)},
 		{"requests by session", sameItems(now.requestsBySession.All, anew.requestsBySession.All)},
 		{"holds on keys", sameHolds(now.holds[Key].all, anew.holds[Key].all)},

@@ -137,7 +137,7 @@ func (s *state) grantable(r *Request) []Want {
 // grantableAs is grantable for a request whose waitingClaim is c.
 func (s *state) grantableAs(r *Request, c claim) []Want {
 	// Without a task, all requests have been checked against the present policy.
-	if s.tasks.Len() > 0 && !s.mayWait(r) {
+	if r.Deferred || s.tasks.Len() > 0 && !s.mayWait(r) {
 		return nil
 	}
 	wants, _ := s.available(c)
@@ -261,7 +261,7 @@ func (c claim) earliestAgainst(w Want) earliest {
 func (e *earliest) isBefore(p Place) bool { return e.request != nil && e.request.Place.before(p) }
 
 func (e *earliest) ignores(x queueEntry) bool {
-	if x.Owner() == e.except {
+	if x.Owner() == e.except || x.Deferred {
 		return true
 	}
 	return e.frozen != nil && x.Place.before(e.end) && e.frozen.skips(x, e.want)

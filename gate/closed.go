@@ -33,23 +33,40 @@ func (w *Window) timer(now Wall) Timer {
 	return Timer{Kind: MinHold, ID: w.Token, After: max(1, w.Length-passed)}
 }
 
-// leaveClosed keeps the name of an ended hold closed, if its window or the lock delay requires that.
+// leaveClosed keeps the name of an ended hold closed, if its window, the lock delay or a job that is still stopping
+// requires that.
 func (t *Table) leaveClosed(h *Hold, end End, delay time.Duration) {
 	excludes, window := h.Mode == Exclusive || h.Limit > 0, h.Window
-	if window != nil && (!excludes || end == EndBroken || h.HoldFor > 0) {
+	isBroken := end == EndBroken
+	cancelsWindow := isBroken && !t.has(breaksKeepWindow)
+	if window != nil && (!excludes || cancelsWindow || h.HoldFor > 0) {
 		t.timer(MinHold, window.Token, 0)
 		window = nil
 	}
-	if !excludes || delay == 0 && window == nil {
+	if !excludes {
+		delay = 0
+	}
+	var stopping *Stopping
+	if isBroken {
+		stopping = t.stoppingOf(h, delay)
+	}
+	if stopping != nil {
+		delay = MaxStopping
+	}
+	if delay == 0 && window == nil {
 		return
 	}
 	closed := *h
 	closed.Run, closed.Session, closed.Request = "", SessionID{}, 0
 	closed.Unrepaired = nil
 	closed.Ended, closed.Delay, closed.Window = end, delay, window
+	closed.Stopping = stopping
+	if isBroken && window != nil { // a repeat of the break must not unblock the name
+		closed.Token = t.nextToken()
+	}
 	t.putHold(&closed)
 	if delay > 0 {
-		t.timer(LockDelay, h.Token, delay)
+		t.timer(LockDelay, closed.Token, delay)
 	}
 }
 
@@ -81,7 +98,7 @@ func (t *Table) endTimer(kind TimerKind, token uint64) bool {
 		return false
 	}
 	if h.HoldFor > 0 {
-		how := holdEnd{end: EndReleased}
+		how := holdEnd{end: EndReleased, isTimedOut: true}
 		if h.Keep != nil { // no person has dealt with the failure, so the next holder is told
 			how.failure = h.Keep.Failure
 		}
@@ -97,7 +114,7 @@ func (t *Table) endTimer(kind TimerKind, token uint64) bool {
 	if kind == MinHold {
 		next.Window = nil
 	} else {
-		next.Delay = 0
+		next.Delay, next.Stopping = 0, nil
 	}
 	if next.isClosed() && next.Delay == 0 && next.Window == nil {
 		t.holdEvent(EventReleased, h, h.Reason)
@@ -108,14 +125,20 @@ func (t *Table) endTimer(kind TimerKind, token uint64) bool {
 	return true
 }
 
-// breakWindow opens a name that a window keeps closed. The list of breaks has it, but the name's
-// history does not: the next holder is told how the last one has really ended.
+// breakWindow opens a name that a window keeps closed, unless a job is still stopping there. The list of breaks has
+// it, but the name's history does not: the next holder is told how the last one has really ended.
 func (t *Table) breakWindow(h *Hold, by *Breaker) Result {
 	t.dropHold(h)
 	t.timer(MinHold, h.Window.Token, 0)
-	t.timer(LockDelay, h.Token, 0)
+	if h.Stopping == nil {
+		t.timer(LockDelay, h.Token, 0)
+		t.free(h.strength())
+	} else {
+		rest := *h
+		rest.Window = nil
+		t.putHold(&rest)
+	}
 	t.holdEvent(EventBroken, h, by.Reason)
-	t.free(h.strength())
 	former := *h
 	former.Run = h.Window.Run
 	former.setSum()

@@ -66,6 +66,8 @@ type Command struct {
 	Acked uint64
 	// Done names later seqs whose answers the client has seen.
 	Done []uint64
+	// ClientID is that of the client which has sent the command, or zero (rule 32).
+	ClientID ClientID
 	// Op is the operation; never nil.
 	Op Op
 }

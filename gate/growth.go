@@ -17,7 +17,7 @@ func (v *View) Grows(cmd *Command) bool {
 	case *Acquire:
 		return op.Resume == 0 && (cmd.Seq > 0 || !s.renews(cmd, op) || s.triesForMore(cmd, op))
 	case *Release:
-		result, _ := s.releasable(cmd.Caller.User, op)
+		result, _ := s.releasable(cmd, op)
 		return cmd.Seq > 0 && result.Code != Released
 	case *Break:
 		valid, _ := v.Valid(op.Name, op.Token)
@@ -53,6 +53,10 @@ func (s *state) renews(cmd *Command, op *Acquire) bool {
 	r, _ := s.newRequest(cmd, op)
 	if r == nil {
 		return false
+	}
+	from := s.senderOf(cmd)
+	if own := s.deferredOf(r.Owner(), from, op.TTL > 0); own != nil || s.isDuplicate(from, r) {
+		return own != nil && s.mayJoin(r, own)
 	}
 	c, waiting := s.claimOf(r), s.requestOf(r.Owner())
 	if c.held() {

@@ -106,10 +106,17 @@ func hashOwner(o Owner) uint64 { return hashStart.text(o.Run).sum() }
 func hashName(n Name) uint64 { return hashStart.name(n).sum() }
 
 func hashHold(x *Hold) uint64 {
-	return hashStart.word(1).want(x.strength()).word(uint64(x.Ended)<<32 | uint64(x.Limit)).text(string(x.User)).text(x.Run).id(x.Session).
+	h := hashStart.word(1).want(x.strength()).word(uint64(x.Ended)<<32 | uint64(x.Limit)).text(string(x.User)).text(x.Run).id(x.Session).
 		word(x.Token).word(uint64(x.At)).text(x.Reason).client(x.Client).word(x.Request).word(uint64(x.Delay)).
 		word(uint64(x.Slot)).window(x.Window).attributes(x.Attributes).keep(x.Keep).unrepaired(x.Unrepaired).
-		unlessZero(uint64(x.Waited)).sum()
+		unlessZero(uint64(x.Waited))
+	if job := x.Stopping; job != nil {
+		h = h.word(33).text(job.Run).id(job.Session).word(job.Token).word(uint64(job.LockDelay))
+	}
+	if x.HasRepaired {
+		h = h.word(34).flag(true)
+	}
+	return h.sum()
 }
 
 func hashRequest(r *Request) uint64 {
@@ -131,6 +138,9 @@ func hashRequest(r *Request) uint64 {
 	if r.Replaced {
 		h = h.word(6)
 	}
+	if r.Deferred {
+		h = h.word(32)
+	}
 	if r.Nesting != (Nesting{}) {
 		h = h.word(28).text(string(r.Nesting.Runs)).text(string(r.Nesting.Through))
 	}
@@ -139,7 +149,7 @@ func hashRequest(r *Request) uint64 {
 
 func hashSession(x *Session) uint64 {
 	return hashStart.word(3).id(x.ID).text(string(x.User)).word(uint64(x.TTL)).word(uint64(x.LockDelay)).client(x.Client).
-		flag(x.Private).word(x.Lost).word(uint64(x.At)).word(x.Restart).sum()
+		flag(x.Private).word(x.Lost).word(uint64(x.At)).word(x.Restart).unlessZero(uint64(x.ClientID)).sum()
 }
 
 // hashAcks is zero for a client that has said nothing yet: that is not stored.
@@ -170,6 +180,9 @@ func hashEnding(e *Ending) uint64 {
 	h := hashStart.word(6).word(e.Hold.sum).word(uint64(e.End)).word(e.Order).word(uint64(e.EndedAt)).breaker(e.By)
 	if e.Failure != "" {
 		h = h.text(e.Failure)
+	}
+	if e.Overlooked {
+		h = h.word(34)
 	}
 	return h.sum()
 }

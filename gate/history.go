@@ -6,7 +6,7 @@ import "slices"
 type history struct {
 	name Name
 	// endings are the newest MaxHistory, oldest first. If all of these are
-	// replacements, the last holder's ending comes before them: a run whose hold
+	// replacements or overlooked, the last holder's ending comes before them: a run whose hold
 	// was replaced holds on, and the next run must still be told of the one before.
 	// Versions of the table share the slice: a change makes a new one.
 	endings []*Ending
@@ -15,10 +15,10 @@ type history struct {
 // order returns that of the newest ending.
 func (h *history) order() uint64 { return h.endings[len(h.endings)-1].Order }
 
-// lastHolder returns the place of the newest ending that is no replacement, or -1.
+// lastHolder returns the place of the newest ending that is neither a replacement nor overlooked, or -1.
 func lastHolder(endings []*Ending) int {
 	for i := len(endings) - 1; i >= 0; i-- {
-		if endings[i].End != EndReplaced {
+		if endings[i].End != EndReplaced && !endings[i].Overlooked {
 			return i
 		}
 	}
@@ -31,6 +31,22 @@ func (h *history) previous() *Ending {
 		return h.endings[i]
 	}
 	return nil
+}
+
+// isWriter reports whether the hold is meant for work that changes what its name protects (rule 34).
+func (h *Hold) isWriter() bool { return h.Mode == Exclusive || h.Limit > 0 || h.HasRepaired }
+
+// awaitsRepair reports whether a writer has ended badly on n, and none has finished since.
+func (s *state) awaitsRepair(n Name) bool {
+	last := s.previous(n)
+	return last != nil && last.isWriter() && s.has(writersEndingsLast)
+}
+
+// isOverlooked returns Ending.Overlooked for a new ending. A writer's own bad ending replaces the earlier one.
+func (s *state) isOverlooked(e *Ending, isUnfinished bool) bool {
+	hasEndedBadly := e.End.bad() || e.Failure != ""
+	counts := e.isWriter() && (hasEndedBadly || !isUnfinished)
+	return !counts && s.awaitsRepair(e.Name)
 }
 
 // The indexes of state.evictionQueues say how the last holder of a name ended.

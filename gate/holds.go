@@ -52,6 +52,9 @@ func (s *state) noteHold(h *Hold) {
 	if h.Window != nil {
 		s.windows.Set(h.Window.Token, h)
 	}
+	if h.Stopping != nil {
+		s.stopping.Set(h.stoppingKey(), h)
+	}
 }
 
 func (s *state) indexHold(h *Hold) {
@@ -80,6 +83,9 @@ func (s *state) unindexHold(h *Hold) {
 	}
 	if h.Window != nil {
 		s.windows.Delete(h.Window.Token)
+	}
+	if h.Stopping != nil {
+		s.stopping.Delete(h.stoppingKey())
 	}
 	if h.isClosed() {
 		s.lockDelays.Delete(h.Token)

@@ -7,7 +7,7 @@ import "slices"
 // CONTRIBUTING.md has the recipe for a new level.
 
 // MaxLevel is the highest level that this build knows.
-const MaxLevel = 5
+const MaxLevel = 6
 
 // MinLevel is the lowest level at which this build serves. It replays the logs of all levels, but its leader raises
 // a lower one before it takes a request. So only this package and fsm know what the lower levels lack.
@@ -31,6 +31,9 @@ func (c *Command) Level() uint32 {
 
 // Needs returns Level, and the API's name for the field or operation that requires it.
 func (c *Command) Needs() (level uint32, feature string) {
+	if c.ClientID != 0 {
+		return ClientIDLevel, "a client id"
+	}
 	switch op := c.Op.(type) {
 	case *NoteTransfer:
 		return uint32(changesGetNotes), "the record of a transfer"

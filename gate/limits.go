@@ -62,6 +62,8 @@ const (
 	MaxWindow = 24 * time.Hour
 	// MaxHoldFor bounds the HoldFor and the KeepOnFailure of an acquire.
 	MaxHoldFor = 365 * 24 * time.Hour
+	// MaxStopping bounds the time for which a broken hold waits for its job to let go (rule 33).
+	MaxStopping = 10 * time.Second
 	// MaxLockDelay bounds a session's lock delay.
 	MaxLockDelay = 60 * time.Second
 
@@ -86,6 +88,8 @@ const (
 	MaxDoneRanges = 1024
 	// MaxDone bounds the sequence numbers that one command names as done.
 	MaxDone = 4096
+	// MaxDuplicates bounds the deferred requests of one run (rule 32).
+	MaxDuplicates = 16
 	// MaxJoins bounds the commands that wait for the answer of one request.
 	MaxJoins = 8
 	// MaxReplies bounds the numbered commands of one session that wait, together with its

@@ -191,6 +191,9 @@ func (s *state) placingOf(c claim, search *searchBudget) (p placing, undecided b
 	if p.mayDeadlock && !p.isTooLarge() {
 		p.reduce(c)
 	}
+	if p.cycle == nil && !p.isTooLarge() && s.has(outerRunsWait) {
+		p.findNestedCycle(c)
+	}
 	return p, p.cycle == nil && p.isTooLarge()
 }
 
@@ -266,7 +269,7 @@ func (p *placing) follow(waiting Owner, h *Hold) bool {
 }
 
 // followNested is follow for the request of a run that is nested in a holder. The holder may finish without it, so
-// a cycle through it is no deadlock.
+// findNestedCycle decides whether a cycle through it is a deadlock.
 func (p *placing) followNested(r *Request) bool {
 	p.budget.chargeKnownHold()
 	_, isHolder := p.cameFrom[r.Owner()]

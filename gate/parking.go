@@ -11,7 +11,7 @@ import "slices"
 
 // canBeParked reports whether the request is for several names of a pool. One that needs a single name takes the
 // first free one, so it keeps none in vain.
-func (r *Request) canBeParked() bool { return r.Any > 1 }
+func (r *Request) canBeParked() bool { return r.Any > 1 && !r.Deferred }
 
 // isPersistent reports whether a run has the hold without a session.
 func (h *Hold) isPersistent() bool { return h.Session.IsZero() && !h.isClosed() }

@@ -208,7 +208,7 @@ func (s *state) checkAcquire(cmd *Command, op *Acquire) (refusal Result, ok bool
 // isRepeat reports whether the run holds all that it asks for, in the session that it asks for.
 func (s *state) isRepeat(cmd *Command, op *Acquire) bool {
 	r, _ := s.newRequest(cmd, op)
-	if r == nil || s.builds.isRaisedBy(r) {
+	if r == nil || s.builds.isRaisedBy(r) || s.isDuplicate(s.senderOf(cmd), r) {
 		return false
 	}
 	c := s.claimOf(r)

@@ -35,7 +35,7 @@ func (t *Table) promote(op *Promote) Result {
 // putFirst gives a request, which was taken out of the queue, its place among those that go first.
 func (t *Table) putFirst(r *Request) (refusal Result, ok bool) {
 	turn := nextTurnOf(firstClass)
-	if r.Place.before(frontOf(turn)) {
+	if r.Deferred || r.Place.before(frontOf(turn)) { // admit places a deferred request
 		return Result{}, true
 	}
 	r.Place = Place{Turn: turn}

@@ -40,19 +40,29 @@ func (t *Table) enqueue(cmd *Command, op *Acquire, r *Request, c claim) Result {
 	if overtaken != nil {
 		t.replaceRequest(overtaken, r)
 	}
-	r.Number, r.At = t.nextNumber(), t.now
-	if r.canBeParked() && t.has(laterBookingsStayInService) {
-		r.NextToken = t.counters.Token + 1
-	}
+	t.number(r, cmd)
 	if r.canBeParked() && t.hasShortlist(r) {
 		c = t.serviceClaim(r)
 		t.budget.search.chargeSelection(c.Request)
 	}
 	r.Parked, _ = t.mustPark(c)
+	t.lineUp(r, p)
+	return t.beginWaiting(r)
+}
+
+// number records when a new request has come, and the command that waits for it.
+func (t *Table) number(r *Request, cmd *Command) {
+	r.Number, r.At = t.nextNumber(), t.now
+	if r.canBeParked() && t.has(laterBookingsStayInService) {
+		r.NextToken = t.counters.Token + 1
+	}
 	if cmd.Seq != 0 {
 		r.Joins = []Join{{cmd.Session.Number, cmd.Seq}}
 	}
-	t.lineUp(r, p)
+}
+
+// beginWaiting puts a new request, which has its number and its place, into the table.
+func (t *Table) beginWaiting(r *Request) Result {
 	t.supersede(r)
 	t.putRequest(r)
 	t.requestEvent(EventQueued, r)
@@ -101,6 +111,7 @@ func (t *Table) rejoin(cmd *Command, op *Acquire, old *Request) Result {
 	}
 	if r.Session != old.Session {
 		t.note(Note{Kind: "request_moved", Request: &r})
+		t.noteRun(r.Owner())
 	}
 	if x, _ := t.sessions.Get(r.Session.Number); x.Private {
 		t.restart(x)
@@ -121,7 +132,7 @@ func (t *Table) joinAndGrant(cmd *Command, op *Acquire, repeat, waiting *Request
 func (t *Table) queuedResult(r *Request) Result {
 	result := Result{
 		Code: Queued, Run: r.Run, Session: r.Session, At: r.At, Limit: r.Limit,
-		Request: r.Number, Wait: r.Wait, Waited: t.since(r.At),
+		Request: r.Number, Wait: r.Wait, Waited: t.since(r.At), SameRun: r.Deferred,
 	}
 	result.Position, result.Waiting = t.place(r)
 	return result
@@ -139,6 +150,7 @@ func (t *Table) grantRequest(r *Request, wants []Want) Result {
 		return t.refuseOutdated(r)
 	}
 	t.dropRequest(r)
+	t.noteRun(r.Owner())
 	t.caller, t.byClient = r.Caller, true
 	for _, w := range r.Wants {
 		switch {
@@ -174,11 +186,16 @@ func (t *Table) leave(r *Request, code Code, withdrawn bool) {
 		t.settle(r, Result{Code: code, Run: r.Run, Session: r.Session, Waited: t.since(r.At)}, Result{})
 		return
 	}
-	asked := r
-	if r.isUnresolved() && (withdrawn || code == SessionNotFound) {
-		asked = r.narrowed(nil) // hundreds may give up in one entry, and none cares who was in the way
+	var result Result
+	switch {
+	case r.Deferred:
+		result = t.refuseDuplicate(t.senderIn(r.Session), r)
+	case r.isUnresolved() && (withdrawn || code == SessionNotFound):
+		// Hundreds may give up in one entry, and none cares who was in the way.
+		result = t.occupied(t.waitingClaim(r.narrowed(nil), nil))
+	default:
+		result = t.occupied(t.waitingClaim(r, nil))
 	}
-	result := t.occupied(t.waitingClaim(asked, nil))
 	result.Session, result.Waited = r.Session, t.since(r.At)
 	result.Withdrawn = withdrawn || code == SessionNotFound
 	answer := result
@@ -193,6 +210,7 @@ func (t *Table) leave(r *Request, code Code, withdrawn bool) {
 func (t *Table) dequeue(r *Request, by *Breaker) {
 	t.archiveWait(r, by)
 	t.freeWants(r)
+	t.noteRun(r.Owner())
 	t.dropRequest(r)
 	t.requestEvent(EventLeft, r)
 }

@@ -41,6 +41,10 @@ type Hold struct {
 	Keep *Keep
 	// Unrepaired is nil unless the hold has taken over one that was kept after a failure.
 	Unrepaired *Unrepaired
+	// Stopping is nil unless the hold was broken, and its Delay waits for the job to let go: see stopping.go.
+	Stopping *Stopping
+	// HasRepaired says that the hold was exclusive until a downgrade, after a writer had ended badly (rule 34).
+	HasRepaired bool
 	// sum is the hash of all other fields, once the hold is in a table.
 	sum uint64
 }
@@ -97,6 +101,8 @@ type Request struct {
 	RemovedBy *Breaker
 	// Replaced says that another acquire of its run has removed the request: see repeats.go.
 	Replaced bool
+	// Deferred says that the request waits outside the queue, for another client of its run: see duplicates.go.
+	Deferred bool
 	// Nesting is zero unless the request has an Outer.
 	Nesting Nesting
 	// opensSession says that the request is still to get a private session. It is false in a table.
@@ -153,6 +159,8 @@ type Session struct {
 	// Restart is the number of the last logged command that gave a private
 	// session its full TTL again; zero for none.
 	Restart uint64
+	// ClientID is that of the command that opened the session. It is zero for a private session.
+	ClientID ClientID
 }
 
 // Acks says which replies a session's client has seen (rule 12).
@@ -195,6 +203,8 @@ type Ending struct {
 	By *Breaker
 	// Failure is empty unless the work under the hold has failed (rule 24).
 	Failure string
+	// Overlooked says that the next holder is still told of an earlier ending in place of this one (rule 34).
+	Overlooked bool
 }
 
 // Breaker is the operator who broke or lifted a hold, or removed or promoted a request, and the reason.

@@ -3,13 +3,16 @@ package gate
 import (
 	"cmp"
 	"iter"
+	"slices"
 	"time"
 )
 
 // release ends the run's holds on all names of op, or none. It also withdraws the run's
 // waiting request if that names any of it (rule 9).
-func (t *Table) release(session SessionID, op *Release) Result {
-	result, withdrawn := t.releasable(t.caller.User, op)
+func (t *Table) release(cmd *Command, op *Release) Result {
+	session := cmd.Session
+	t.letGoOfNames(t.senderOf(cmd), op)
+	result, withdrawn := t.releasable(cmd, op)
 	if result.Code != Released {
 		return result
 	}
@@ -22,28 +25,30 @@ func (t *Table) release(session SessionID, op *Release) Result {
 			result.Kept = result.Kept || keep != nil
 		}
 	}
-	if withdrawn != nil {
-		t.leave(withdrawn, Occupied, true)
+	for _, r := range withdrawn {
+		t.leave(r, Occupied, true)
 	}
 	if op.Close {
 		if x := t.session(session); x != nil && t.idle(session.Number) {
+			t.letGoOfSession(session)
 			t.closeIdle(x)
 		}
 	}
 	return result
 }
 
-// releasable returns the answer to a release, and the request that it withdraws, or nil.
-func (s *state) releasable(user User, op *Release) (result Result, withdrawn *Request) {
-	run := Owner{user, op.Run}
-	request := s.liveRequestOf(run)
+// releasable returns the answer to a release, and the requests that it withdraws.
+func (s *state) releasable(cmd *Command, op *Release) (result Result, withdrawn []*Request) {
+	run, from := Owner{cmd.Caller.User, op.Run}, s.senderOf(cmd)
+	requests, isRequestElsewhere := s.withdrawable(run, from, op)
 	result = Result{Code: Released, Run: op.Run, Grants: make([]Grant, 0, len(op.Gives))}
 	for _, g := range op.Gives {
 		h := s.liveHoldOf(run, g.Name)
-		waits := request != nil && request.names(g.Name)
-		if waits {
-			withdrawn = request
+		isHoldElsewhere := h != nil && g.Token == 0 && s.isElsewhere(from, h.Session)
+		if isHoldElsewhere {
+			h = nil
 		}
+		waits := slices.ContainsFunc(requests, func(r *Request) bool { return r.names(g.Name) })
 		switch {
 		case h != nil && !op.Withdraw && (g.Token == 0 || g.Token == h.Token):
 			result.Grants = append(result.Grants, grantOf(h))
@@ -51,20 +56,55 @@ func (s *state) releasable(user User, op *Release) (result Result, withdrawn *Re
 			result.Grants = append(result.Grants, Grant{Name: g.Name})
 		default:
 			result.Missing = append(result.Missing, g.Name)
+			result.SameRun = result.SameRun || isHoldElsewhere || isRequestElsewhere
 		}
 	}
 	if result.Missing != nil {
-		return Result{Code: NotHeld, Run: op.Run, Missing: result.Missing}, nil
+		return Result{Code: NotHeld, Run: op.Run, Missing: result.Missing, SameRun: result.SameRun}, nil
 	}
-	return result, withdrawn
+	return result, requests
+}
+
+// withdrawable returns the run's requests for a name of op that from may withdraw. isElsewhere says that the run's
+// request in the queue is for such a name, but belongs to another client.
+func (s *state) withdrawable(run Owner, from sender, op *Release) (requests []*Request, isElsewhere bool) {
+	isNamed := func(r *Request) bool {
+		return r != nil && slices.ContainsFunc(op.Gives, func(g Give) bool { return r.names(g.Name) })
+	}
+	if r := s.liveRequestOf(run); isNamed(r) {
+		isElsewhere = !s.mayWithdraw(from, r)
+		if !isElsewhere {
+			requests = append(requests, r)
+		}
+	}
+	// A release with a token comes from the holder, and not from a duplicate in a private session.
+	hasToken := slices.ContainsFunc(op.Gives, func(g Give) bool { return g.Token != 0 })
+	if r := s.deferredOf(run, from, from.session.IsZero() && !hasToken); isNamed(r) {
+		requests = append(requests, r)
+	}
+	return requests, isElsewhere
+}
+
+// mayWithdraw reports whether from may withdraw r. A request for a persistent hold needs no session for that, as the
+// hold would need none for its release.
+func (s *state) mayWithdraw(from sender, r *Request) bool {
+	return r.Persistent && from.session.IsZero() || !s.isElsewhere(from, r.Session)
 }
 
 // releaseRun ends the run's holds and withdraws its request. A run with more holds than
 // one command may end has the rest for the next one.
-func (t *Table) releaseRun(op *ReleaseRun) Result {
+func (t *Table) releaseRun(from sender, op *ReleaseRun) Result {
 	run := Owner{t.caller.User, op.Run}
 	result := Result{Code: RunReleased, Run: op.Run}
-	for _, h := range t.firstHolds(t.holdsOf(run)) {
+	holds, own := t.firstHolds(t.holdsOf(run)), t.deferredOf(run, from, from.session.IsZero())
+	if name, found := t.firstElsewhere(from, run, holds); found {
+		if own != nil { // a duplicate gives up
+			t.leave(own, Occupied, true)
+			return result
+		}
+		return Result{Code: NotHeld, Run: op.Run, Missing: []Name{name}, SameRun: true}
+	}
+	for _, h := range holds {
 		if t.isDisowned(h.Session) {
 			t.expireHold(h) // passing over it would be work without a bound
 			continue
@@ -76,7 +116,24 @@ func (t *Table) releaseRun(op *ReleaseRun) Result {
 	if r := t.liveRequestOf(run); r != nil && !result.More {
 		t.leave(r, Occupied, true)
 	}
+	if own != nil {
+		t.leave(own, Occupied, true)
+	}
 	return result
+}
+
+// firstElsewhere returns the name of the first of holds that belongs to another client than from, or else the first
+// name of the run's request if that does.
+func (s *state) firstElsewhere(from sender, run Owner, holds []*Hold) (name Name, found bool) {
+	for _, h := range holds {
+		if s.isElsewhere(from, h.Session) {
+			return h.Name, true
+		}
+	}
+	if r := s.requestOf(run); r != nil && !s.mayWithdraw(from, r) {
+		return r.Wants[0].Name, true
+	}
+	return Name{}, false
 }
 
 // firstHolds returns as many holds as one command may end. It counts them as steps.
@@ -104,6 +161,7 @@ func (t *Table) downgrade(op *Downgrade) Result {
 		return Result{Code: NotWeaker, Run: op.Run}
 	}
 	if weaker != *h {
+		weaker.HasRepaired = h.isWriter() && t.awaitsRepair(h.Name)
 		t.freeHold(h)
 		t.dropHold(h)
 		t.putHold(&weaker)
@@ -179,6 +237,8 @@ type holdEnd struct {
 	failure string
 	// keep is nil unless the run gets a persistent hold in its place.
 	keep *Keep
+	// isTimedOut says that the hold's HoldFor is over.
+	isTimedOut bool
 }
 
 func (t *Table) endHold(h *Hold, how holdEnd) {
@@ -196,7 +256,9 @@ func (t *Table) endHold(h *Hold, how holdEnd) {
 	}
 	isLifted := how.by != nil && how.end == EndReleased
 	t.lossEvent(t.with(e, Details{Failure: how.failure, Lifted: isLifted}), how.loser)
-	t.remember(&Ending{Hold: h, End: how.end, By: how.by, Failure: how.failure}, verdict)
+	ending := &Ending{Hold: h, End: how.end, By: how.by, Failure: how.failure}
+	ending.Overlooked = t.isOverlooked(ending, isUnfinished || how.isTimedOut)
+	t.remember(ending, verdict)
 	t.track(h.Name, verdict, how.failure)
 	h = t.withEarnedWindow(h, verdict)
 	if how.keep != nil {

@@ -76,10 +76,13 @@ func (t *Table) repeat(cmd *Command, reply *Reply, digest uint64) Result {
 		result.Repeated = true
 		if r, _ := t.newRequest(cmd, op); r != nil {
 			c := t.claimOf(r)
-			if result.Code == Occupied {
-				result.Conflicts = t.occupied(c).Conflicts
-			} else {
+			switch from := t.senderOf(cmd); {
+			case result.Code == Deadlock:
 				result.Cycle, result.Hidden = t.presentCycle(c)
+			case t.isDuplicate(from, r):
+				result.Conflicts = t.refuseDuplicate(from, r).Conflicts
+			default:
+				result.Conflicts = t.occupied(c).Conflicts
 			}
 		}
 	}

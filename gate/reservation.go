@@ -24,7 +24,7 @@ func (s *state) isReservable(number uint64) bool {
 func (t *Table) openReserved(cmd *Command) (refusal Result, ok bool) {
 	if t.isReservable(cmd.Session.Number) {
 		if op, isAcquire := cmd.Op.(*Acquire); isAcquire && op.Open != nil {
-			result := t.openSession(op.Open, cmd.Session)
+			result := t.openSession(op.Open, cmd.Session, cmd.ClientID)
 			return result, result.Code == SessionOpened
 		}
 		t.raiseFence(cmd.Session.Number)

@@ -135,6 +135,8 @@ type Result struct {
 	Freezes []FreezeRecord
 	// BuildNumber is that of the request or the grant that has superseded this one, or the one that was reset.
 	BuildNumber uint64
+	// SameRun says that another client of the run is the cause of Queued, Occupied or NotHeld (rule 32).
+	SameRun bool
 }
 
 // Grant is one name that a command granted, released or broke.

@@ -3,14 +3,16 @@ package gate
 import "time"
 
 // openSession opens a session. The number in id is zero unless it was reserved.
-func (t *Table) openSession(op *OpenSession, id SessionID) Result {
+func (t *Table) openSession(op *OpenSession, id SessionID, client ClientID) Result {
 	if !t.policy.MayOpenSession(t.caller.User) {
 		return Result{Code: Forbidden}
 	}
 	if t.counters.IsFrozen() {
 		return Result{Code: Frozen}
 	}
-	x := t.newSession(Session{ID: id, TTL: op.TTL, LockDelay: op.LockDelay, Client: clientOf(op.Client, nil)})
+	x := t.newSession(Session{
+		ID: id, TTL: op.TTL, LockDelay: op.LockDelay, Client: clientOf(op.Client, nil), ClientID: client,
+	})
 	if x == nil {
 		return Result{Code: Overloaded}
 	}
@@ -110,6 +112,7 @@ func (t *Table) closeSession(id SessionID) Result {
 	if t.session(id) == nil {
 		return Result{Code: SessionNotFound, Session: id}
 	}
+	t.letGoOfSession(id)
 	count := t.endSome(id.Number, EndClosed, 0)
 	result := Result{Code: SessionClosed, Session: id, Count: count, More: !t.idle(id.Number)}
 	if x := t.session(id); x != nil && !result.More {
@@ -146,6 +149,7 @@ func (t *Table) closeIdle(x *Session) {
 
 func (t *Table) expireSession(x *Session) {
 	t.forgetSession(x)
+	t.letGoOfSession(x.ID)
 	t.endExpired(&Task{User: x.User, Session: x.ID, LockDelay: x.LockDelay})
 }
 

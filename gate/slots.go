@@ -117,7 +117,7 @@ func (s *state) freeSlot(n Name) uint32 {
 
 // limitFor returns the limit of the request that an acquire makes. If the acquire asks for a lower limit
 // than a hold of the run on one of the names has, ok is false, and limit is that of the hold.
-func (s *state) limitFor(run Owner, op *Acquire, names []Want) (limit uint32, ok bool) {
+func (s *state) limitFor(run Owner, cmd *Command, op *Acquire, names []Want) (limit uint32, ok bool) {
 	limit = op.Limit
 	isKey := op.Wants[0].Name.Kind == Key
 	if !isKey && limit == 0 {
@@ -126,7 +126,8 @@ func (s *state) limitFor(run Owner, op *Acquire, names []Want) (limit uint32, ok
 	for _, w := range names {
 		own := s.holdOf(run, w.Name)
 		switch {
-		case own == nil || s.isLeftOver(own.Session):
+		case own == nil, s.isLeftOver(own.Session):
+		case s.isElsewhere(s.senderOf(cmd), own.Session) && !s.isHandedOver(own):
 		case own.Mode == Shared && op.Limit != 0 && op.Limit < cmp.Or(own.Limit, noLimit):
 			return own.Limit, false
 		case isKey:

@@ -46,12 +46,16 @@ type state struct {
 	lockDelays     cowtree.Tree[uint64, *Hold]  // by token
 	windows        cowtree.Tree[uint64, *Hold]  // by the token of the window
 	slots          cowtree.Tree[slotKey, *Hold] // holds with a limit above one
+	// stopping has the closed holds that wait for their jobs, by the jobs' sessions.
+	stopping cowtree.Tree[sessionKey, *Hold]
 
 	requestsByNumber  cowtree.Tree[uint64, *Request]
 	requestsByRun     cowtree.Tree[Owner, *Request]
 	requestsBySession cowtree.Tree[sessionKey, *Request]
 	latestRequests    cowtree.Tree[*Request, *Request]
 	nested            cowtree.Tree[nestedKey, nestedEntry]
+	// deferred has the requests that are not in requestsByRun (duplicates.go).
+	deferred cowtree.Tree[deferredKey, *Request]
 	// removals are requests that have left the queue (removal.go), by number.
 	removals      cowtree.Tree[uint64, *Request]
 	removalsByRun cowtree.Tree[Owner, *Request]
@@ -191,6 +195,8 @@ func newState() state {
 		slots:             cowtree.New(epoch, bySlot),
 		windows:           cowtree.New(epoch, byToken),
 		lockDelays:        cowtree.New(epoch, byToken),
+		stopping:          cowtree.New(epoch, stoppingOfSession),
+		deferred:          cowtree.New(epoch, deferredOfRun),
 		requestsByNumber:  cowtree.New(epoch, byNumber),
 		requestsByRun:     cowtree.New(epoch, requestOfRun),
 		requestsBySession: cowtree.New(epoch, requestsOfSession),
@@ -227,37 +233,47 @@ func (s *state) snapshot() *state {
 }
 
 func (s *state) putRequest(r *Request) {
-	for _, w := range r.Wants {
-		s.list(r, w.Name)
-	}
 	s.countRequest(r, 1)
 	s.requestsByNumber.Set(r.Number, r)
-	s.requestsByRun.Set(r.Owner(), r)
 	s.requestsBySession.Set(sessionKey{r.Session.Number, r.Number}, r)
 	if r.Latest {
 		s.latestRequests.Set(r, r)
 	}
+	s.hash += hashRequest(r)
+	if r.Deferred {
+		s.changeDeferredLists(r, addRequest)
+		s.deferred.Set(deferredKey{r.Owner(), r.Number}, r)
+		return
+	}
+	for _, w := range r.Wants {
+		s.list(r, w.Name)
+	}
+	s.requestsByRun.Set(r.Owner(), r)
 	s.listNested(r)
 	s.updatePrivileged(r)
-	s.hash += hashRequest(r)
 }
 
 func (s *state) dropRequest(r *Request) {
-	for _, w := range r.Wants {
-		s.unlist(r, w.Name)
-	}
 	s.countRequest(r, -1)
 	s.requestsByNumber.Delete(r.Number)
-	s.requestsByRun.Delete(r.Owner())
 	s.requestsBySession.Delete(sessionKey{r.Session.Number, r.Number})
 	if r.Latest {
 		s.latestRequests.Delete(r)
 	}
+	s.hash -= hashRequest(r)
+	if r.Deferred {
+		s.changeDeferredLists(r, removeRequest)
+		s.deferred.Delete(deferredKey{r.Owner(), r.Number})
+		return
+	}
+	for _, w := range r.Wants {
+		s.unlist(r, w.Name)
+	}
+	s.requestsByRun.Delete(r.Owner())
 	s.unlistNested(r)
 	if r.isUnresolved() {
 		s.privileged.Delete(r.Number)
 	}
-	s.hash -= hashRequest(r)
 }
 
 // list puts a request into the conflict index at one name, if it wants that, as

@@ -66,7 +66,7 @@ func (t *Table) do(cmd *Command) Result {
 	case *Acquire:
 		return t.acquire(cmd, op)
 	case *Release:
-		return t.release(cmd.Session, op)
+		return t.release(cmd, op)
 	case *Downgrade:
 		return t.downgrade(op)
 	case *Break:
@@ -82,11 +82,11 @@ func (t *Table) do(cmd *Command) Result {
 	case *SetResource:
 		return t.setResource(op)
 	case *OpenSession:
-		return t.openSession(op, SessionID{Nonce: op.Nonce})
+		return t.openSession(op, SessionID{Nonce: op.Nonce}, cmd.ClientID)
 	case *CloseSession:
 		return t.closeSession(cmd.Session)
 	case *ReleaseRun:
-		return t.releaseRun(op)
+		return t.releaseRun(t.senderOf(cmd), op)
 	case *Thaw, *NoteBackup, *NoteTransfer, *RaiseLevel, *TrimHistory:
 		return t.administer(op)
 	case *StartTerm:

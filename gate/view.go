@@ -186,8 +186,11 @@ func (v *View) LockAfter(n Name, after Cursor, most int) Lock {
 //go:noinline
 func (v *View) Place(r *Request) (position, waiting uint32) { return stateIn(v).place(r) }
 
-// BlockedBy returns the runs that a waiting request waits for.
+// BlockedBy returns the runs that a waiting request waits for. A deferred request waits for its own.
 func (v *View) BlockedBy(r *Request) Blockers {
+	if r.Deferred {
+		return Blockers{BlockedBy: []Owner{r.Owner()}}
+	}
 	s := stateIn(v)
 	b := blockerSearch{claim: s.claimOf(s.resolve(r, MaxBlockers+1))}
 	b.frozen = s.newFrozenFilter(maxLooks)
@@ -356,6 +359,12 @@ func (v *View) CountRunHolds(run Owner) int {
 
 // RequestOf returns the request that a run waits for, or nil.
 func (v *View) RequestOf(run Owner) *Request { return stateIn(v).requestOf(run) }
+
+// DeferredRequests returns the requests of a run that wait for another client of that run, oldest first.
+func (v *View) DeferredRequests(run Owner) []*Request { return stateIn(v).deferredRequests(run) }
+
+// Request returns the waiting request with that number, which may be deferred, or nil.
+func (v *View) Request(number uint64) *Request { return stateIn(v).request(number) }
 
 // Session returns a live session.
 //

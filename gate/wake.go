@@ -24,6 +24,8 @@ type wakeList struct {
 	requests []uint64
 	// service is what persistent holds covered that began, changed or ended, and the resources that changed.
 	service []Want
+	// runs may have a deferred request that can enter the queue.
+	runs []Owner
 	// candidates is empty, and only keeps its memory for grantAll.
 	candidates []*Request
 	// lineFilter and candidateFilter only keep their memory, for lookAtName and examine.
@@ -55,6 +57,7 @@ func (t *Table) freeHold(h *Hold) {
 	t.free(h.strength())
 	t.noteService(h)
 	t.noteWork(h)
+	t.noteRun(h.Owner())
 	if r := t.requestOf(h.Owner()); r != nil {
 		if w, named := r.want(h.Name); named {
 			t.free(h.join(w))
@@ -75,7 +78,7 @@ func (t *Table) wake() {
 }
 
 func (w *wakeList) reset() {
-	w.freed, w.requests, w.service = w.freed[:0], w.requests[:0], w.service[:0]
+	w.freed, w.requests, w.service, w.runs = w.freed[:0], w.requests[:0], w.service[:0], w.runs[:0]
 }
 
 // grantAll grants those of the candidates, and of the requests that t.woken leads to, that are grantable. It
@@ -86,7 +89,7 @@ func (t *Table) grantAll(candidates []*Request) []*Request {
 		if wants := t.examine(candidates[i]); wants != nil {
 			t.grantRequest(candidates[i], wants)
 		}
-		if len(t.woken.freed)+len(t.woken.service) > 0 {
+		if len(t.woken.freed)+len(t.woken.service)+len(t.woken.runs) > 0 {
 			candidates = t.collect(slices.Delete(candidates, 0, i+1))
 			i = -1 // begin again, with the earliest
 		}
@@ -114,12 +117,13 @@ func (t *Table) prepay(r *Request) {
 
 // collect adds the requests that t.woken leads to, and returns the candidates in the order of the queue.
 func (t *Table) collect(candidates []*Request) []*Request {
+	t.admitAll()
 	t.reviewPools()
 	for i, r := range candidates {
 		candidates[i] = t.request(r.Number) // the review may have replaced it
 	}
 	for _, number := range t.woken.requests {
-		if r := t.request(number); r != nil {
+		if r := t.request(number); r != nil && !r.Deferred {
 			candidates = append(candidates, r)
 		}
 	}

@@ -29,10 +29,17 @@ func (s Style) Occupied(p *api.Problem) string {
 			}
 		}
 	}
-	if holds >= maxListed || freezes >= maxListed {
-		return s.clauses(p) + "; there may be more"
+	text := s.clauses(p)
+	switch {
+	case p.SameRun && holds == 0:
+		return "the same run is at work elsewhere, and is already waiting for this"
+	case p.SameRun:
+		text = "the same run is at work elsewhere: " + text
 	}
-	return s.clauses(p)
+	if holds >= maxListed || freezes >= maxListed {
+		text += "; there may be more"
+	}
+	return text
 }
 
 func (s Style) clauses(p *api.Problem) string {
@@ -125,10 +132,13 @@ func (s Style) Hold(h *api.Hold) string {
 
 // Blocked says for how long a hold that has ended keeps others from its name.
 func (s Style) Blocked(h *api.Hold) string {
-	if h.MinHoldUntil.IsZero() {
-		return "for the lock delay of its last holder"
+	switch {
+	case !h.MinHoldUntil.IsZero():
+		return "until " + s.time(h.MinHoldUntil) + " by the min-hold of its last holder"
+	case h.StoppingRunID != "":
+		return "for up to 10s after a break, until run " + h.StoppingRunID + " has stopped"
 	}
-	return "until " + s.time(h.MinHoldUntil) + " by the min-hold of its last holder"
+	return "for the lock delay of its last holder"
 }
 
 // Freeze says what is frozen, why, since when and by whom.

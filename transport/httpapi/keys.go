@@ -181,7 +181,7 @@ func getRun(r *request) operation.Operation {
 }
 
 func releaseRun(r *request) operation.Operation {
-	return r.command(0, &gate.ReleaseRun{Run: r.runArg()}, "", new(api.Once))
+	return r.command(0, &gate.ReleaseRun{Run: r.runArg()}, r.params.Get("session"), new(api.Once))
 }
 
 // runArg returns the run id in the parameter or in the path. In the path, a slash in it must be

@@ -197,6 +197,9 @@ func (r *request) command(kind gate.Kind, op gate.Op, session string, once *api.
 	} else {
 		cmd.Session = r.session(session)
 	}
+	if needsClientID(cmd) {
+		cmd.ClientID = r.who.ID
+	}
 	return operation.Operation{Client: r.who, Command: cmd, Kind: kind}
 }
 

@@ -186,6 +186,9 @@ func (s *Server) serve(x *exchange, route *route, arg string) *api.Problem {
 	if p := s.auth.admit(x, route.need); p != nil {
 		return p
 	}
+	if p := x.readClientID(); p != nil {
+		return p
+	}
 	permit, p := s.limitOf(route).Acquire(x.r.Context(), &x.who, 1)
 	if p != nil {
 		return p
@@ -250,7 +253,7 @@ func (s *Server) command(x *exchange, op *operation.Operation) *api.Problem {
 			// If this fails, the run's next acquire is told of the removal once more.
 			_, _ = s.executor.Do(x.r.Context(), &operation.Operation{Client: op.Client, Command: receipt})
 		}
-		return x.send(s.executor.Result(op, s.executor.WithPresentPlace(x.who.User, last)))
+		return x.send(s.executor.Result(op, s.executor.WithPresentPlace(last)))
 	}
 	return nil
 }

@@ -54,6 +54,7 @@ func (p *Proposer) Start() {
 // Propose has the cluster apply cmd for a client. The result's errors are those of cluster.Node.Do. If the
 // request is queued, the caller must pass the result to Waiters.Add.
 func (p *Proposer) Propose(ctx context.Context, client string, cmd *gate.Command) batcher.Result {
+	cmd = p.forLevel(cmd)
 	if err := p.replica.Validate(cmd); err != nil {
 		return batcher.Result{Err: err}
 	}
@@ -63,6 +64,17 @@ func (p *Proposer) Propose(ctx context.Context, client string, cmd *gate.Command
 	c := command{cmd, fsm.AppendCommand(make([]byte, 0, usualCommandBytes), cmd), client}
 	first, result := p.try(ctx, c, time.Now())
 	return p.complete(ctx, c, first, result)
+}
+
+// forLevel returns cmd, or a copy without its client id if the log has not reached the level for that. Clients
+// always send one, and such a log has no use for it.
+func (p *Proposer) forLevel(cmd *gate.Command) *gate.Command {
+	if cmd.ClientID == 0 || p.replica.Level() >= gate.ClientIDLevel {
+		return cmd
+	}
+	without := *cmd
+	without.ClientID = 0
+	return &without
 }
 
 // refuseByRead returns the leader's refusal of an acquire that changes nothing if it is refused. It
@@ -109,7 +121,7 @@ func (p *Proposer) ProposeAll(ctx context.Context, client string, cmds []*gate.C
 		countDown()
 	}
 	firstDone := func(nth int, a batcher.Result) {
-		c := command{cmds[nth], proposals[nth].Encoded, client}
+		c := command{proposals[nth].Command, proposals[nth].Encoded, client}
 		continues := mayRepeat(c.Command, a.Err) || a.Err == nil && a.Result.More
 		if !continues || !p.env.Spawn(func() { finish(nth, p.complete(ctx, c, &first, a)) }) {
 			finish(nth, a)
@@ -117,6 +129,7 @@ func (p *Proposer) ProposeAll(ctx context.Context, client string, cmds []*gate.C
 	}
 	valid, encoded := make([]*batcher.Proposal, 0, len(cmds)), make([]byte, 0, len(cmds)*usualCommandBytes)
 	for i, cmd := range cmds {
+		cmd = p.forLevel(cmd)
 		if err := p.replica.Validate(cmd); err != nil {
 			finish(i, batcher.Result{Err: err})
 			continue

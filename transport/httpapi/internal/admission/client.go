@@ -13,6 +13,8 @@ import (
 // A Client is who sends a request. Authentication sets User and Serial.
 type Client struct {
 	gate.Caller
+	// ID is that of api.HeaderClientID, or zero.
+	ID gate.ClientID
 	// IsLocal is set for a client of the Unix socket.
 	IsLocal bool
 	// network is the address under which the client counts without an API token; see proxies.network.

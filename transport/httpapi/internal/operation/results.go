@@ -29,6 +29,7 @@ func (e *Executor) Result(op *Operation, reply *cluster.Reply) Response {
 		a.Body = api.QueuedAnswer{
 			Result: api.Queued, Position: r.Position, Waiting: r.Waiting,
 			WaitLeftMS: max(0, min(r.Wait, r.Wait-waited)).Milliseconds(), Session: r.Session.String(),
+			SameRun: r.SameRun,
 		}
 	case gate.Acquired, gate.Downgraded:
 		a.Body = acquired(op.Kind, r)
@@ -65,17 +66,18 @@ func sessionOpened(id gate.SessionID, ttl, lockDelay time.Duration) api.SessionO
 
 // WithPresentPlace returns the reply to a request that still waits with its place as this node sees it
 // now. It returns other replies as they are.
-func (e *Executor) WithPresentPlace(user gate.User, reply *cluster.Reply) *cluster.Reply {
+func (e *Executor) WithPresentPlace(reply *cluster.Reply) *cluster.Reply {
 	if reply.Result.Code != gate.Queued {
 		return reply
 	}
 	r := *reply.Result
 	view, index, _, _ := e.node.Stale()
-	request := view.RequestOf(gate.Owner{User: user, Run: r.Run})
-	if index < reply.Index || request == nil || request.Number != r.Request {
+	request := view.Request(r.Request)
+	if index < reply.Index || request == nil {
 		return reply
 	}
 	r.Position, r.Waiting = view.Place(request)
+	r.SameRun = request.Deferred
 	return &cluster.Reply{Result: &r, Index: index}
 }
 
@@ -277,6 +279,7 @@ func (e *Executor) occupied(op *Operation, r *gate.Result) *api.Problem {
 		p.WaitedMS = new(r.Waited.Milliseconds())
 	}
 	p.Withdrawn, p.Repeated, p.Removed = r.Withdrawn, r.Repeated, r.Removed
+	p.SameRun = r.SameRun
 	switch {
 	case r.Removed:
 		p.Detail = "an operator has taken the request out of the queue: " + r.Reason
@@ -295,6 +298,10 @@ func notHeldFor(op *Operation, r *gate.Result) *api.Problem {
 	_, isExtend := op.Command.Op.(*gate.Acquire)
 	b, isBreak := op.Command.Op.(*gate.Break)
 	switch {
+	case r.SameRun:
+		p.SameRun = true
+		p.Detail = "the same run is at work elsewhere: it holds or waits for this in another session; " +
+			"nothing was changed. If that is you, name the session, or the fencing token of the hold"
 	case isExtend:
 		p.Detail = "the run does not hold this any more, so there is nothing to extend; nothing was changed, " +
 			"and others may have had the lock meanwhile"
@@ -312,7 +319,7 @@ func notHeld(kind gate.Kind, r *gate.Result) *api.Problem {
 	p := api.NewProblem(api.CodeNotHeld, "the run does not hold this, or not with this token; nothing was changed, "+
 		"so check who holds it before you continue")
 	if r.Run == "" { // a break
-		p.Detail = "no hold has this token any more, or only its lock delay is left, which ends by itself; " +
+		p.Detail = "no hold has this token any more, or the name is only blocked for a moment, which ends by itself; " +
 			"nothing was changed, so check who holds it now before you break that"
 	}
 	p.Result, p.AttemptingRunID = api.NotHeld, r.Run

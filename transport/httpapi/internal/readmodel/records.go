@@ -37,6 +37,10 @@ func (t *tableReader) hold(h *gate.Hold) api.Hold {
 	if h.Keep != nil && h.Run != "" {
 		hold.Kept, hold.ToBeKept, hold.Failure = h.IsKept(), !h.IsKept(), h.Keep.Failure
 	}
+	if h.Stopping != nil {
+		hold.StoppingRunID = h.Stopping.Run
+		t.countBytes(hold.StoppingRunID)
+	}
 	if h.Limit > 0 {
 		hold.Limit, hold.Slot = h.Limit, &h.Slot
 	}
@@ -81,7 +85,7 @@ func (t *tableReader) waiters(waiters []gate.QueuedRequest) []api.Wait {
 			Reason: shortened(w.Request.Reason, maxWaitReasonBytes),
 			Client: Client(w.Request.Client), Limit: w.Request.Limit, Latest: w.Request.Latest,
 			Request: w.Request.Number, Attributes: t.attributes(w.Request.Attributes),
-			Parked:     t.view.IsParked(w.Request),
+			Parked: t.view.IsParked(w.Request), SameRun: w.Request.Deferred,
 			PromotedBy: operator(w.Request.PromotedBy), Where: w.Request.Select.Conditions(),
 			Scope: scopeOf(w.Request.Wants[0].Name, w.Scope),
 		}

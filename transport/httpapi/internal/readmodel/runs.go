@@ -38,13 +38,22 @@ func (t *tableReader) run(q *Query) any {
 	if !isOwn && q.After == "" {
 		state.Holds = append(t.treesAbove(run), state.Holds...)
 	}
-	if request := t.view.RequestOf(run); request != nil {
+	describe := func(request *gate.Request) *api.RunRequest {
 		wants := slices.DeleteFunc(slices.Clone(request.Wants), func(w gate.Want) bool {
 			return !isOwn && !t.rules.Sees(w.Name, w.Scope)
 		})
 		state.Hidden = state.Hidden || len(wants) < len(request.Wants)
-		if len(wants) > 0 {
-			state.Request = t.request(request, wants)
+		if len(wants) == 0 {
+			return nil
+		}
+		return t.request(request, wants)
+	}
+	if request := t.view.RequestOf(run); request != nil {
+		state.Request = describe(request)
+	}
+	for _, request := range t.view.DeferredRequests(run) {
+		if described := describe(request); described != nil {
+			state.Duplicates = append(state.Duplicates, *described)
 		}
 	}
 	return state

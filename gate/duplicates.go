@@ -1,0 +1,330 @@
+package gate
+
+import (
+	"cmp"
+	"slices"
+
+	"lockd/gate/internal/cowtree"
+)
+
+// Two processes may use one run id, as when a queue delivers a task twice. What a run has in an ordinary session
+// therefore belongs to that session's client (rule 32). An acquire of another client that overlaps it is a duplicate.
+//
+// A duplicate that waits is deferred. It is listed at its names, but blocks no request and is not its run's request
+// in the queue. So the queue still has one request for each run, and a duplicate cannot get in the way of the
+// original. Once nothing of the original overlaps it, admit puts it into the queue.
+
+// A ClientID is a random number by which the sessions and commands of one client recognise each other. Zero stands
+// for a client that has only its session.
+type ClientID uint64
+
+// ClientIDLevel is the level from which a command may have a ClientID.
+const ClientIDLevel = uint32(clientsKeepTheirHolds)
+
+// A sender is the client from which a command or a request comes.
+type sender struct {
+	// session is zero for a command without one.
+	session SessionID
+	client  ClientID
+}
+
+func (s *state) senderOf(cmd *Command) sender {
+	return sender{cmd.Session, cmp.Or(cmd.ClientID, s.senderIn(cmd.Session).client)}
+}
+
+func (s *state) senderIn(id SessionID) sender {
+	if x := s.session(id); x != nil {
+		return sender{id, x.ClientID}
+	}
+	return sender{session: id}
+}
+
+// owns reports whether x is a session of the sender's client.
+func (from sender) owns(x *Session) bool {
+	return x.ID == from.session || from.client != 0 && x.ClientID == from.client
+}
+
+// isElsewhere reports whether id is a live session of another client than from. A private session has no client, so
+// it counts only for a sender with a session of its own.
+func (s *state) isElsewhere(from sender, id SessionID) bool {
+	if id == from.session || id.IsZero() || !s.has(clientsKeepTheirHolds) {
+		return false
+	}
+	x := s.session(id)
+	return x != nil && !from.owns(x) && (!x.Private || !from.session.IsZero())
+}
+
+// isHandedOver reports whether a new acquire from any session may take h over. No process renews a private session,
+// so one job can leave its holds there for the next.
+func (s *state) isHandedOver(h *Hold) bool {
+	x := s.session(h.Session)
+	return x != nil && x.Private
+}
+
+// isDuplicate reports whether r overlaps a hold or the queued request that its run has elsewhere.
+func (s *state) isDuplicate(from sender, r *Request) bool {
+	if !s.has(clientsKeepTheirHolds) {
+		return false
+	}
+	waiting := s.requestOf(r.Owner())
+	if waiting != nil && s.isElsewhere(from, waiting.Session) && s.mustFollow(r, waiting) {
+		return true
+	}
+	return len(s.holdsElsewhere(from, r, 1)) > 0
+}
+
+// mustFollow reports whether r overlaps the request of another client of its run, and may not replace it. A hotfix
+// may: it is the usual way to restart a frozen job, and the replaced request has not begun any work (rule 6).
+func (s *state) mustFollow(r, waiting *Request) bool {
+	if r.hasThrough() && !s.mayJoin(r, waiting) && s.wouldReplace(r, waiting) {
+		return false
+	}
+	theirs := s.footprint(waiting)
+	return slices.ContainsFunc(s.footprint(r), func(w Want) bool { return slices.ContainsFunc(theirs, w.clashesWith) })
+}
+
+// footprint returns what the run of r might hold after the grant. A selector might get any name below its base.
+func (s *state) footprint(r *Request) []Want {
+	if r.isUnresolved() {
+		return r.reach()
+	}
+	wants := make([]Want, len(r.Wants))
+	for i, w := range r.Wants {
+		wants[i] = s.joined(r.Owner(), w)
+	}
+	return wants
+}
+
+// clashesWith reports whether two clients of one run cannot have both. A run has only one hold on a name.
+func (w Want) clashesWith(other Want) bool {
+	return w.Name == other.Name || w.overlaps(other) && min(w.Mode, other.Mode) == Exclusive
+}
+
+// holdsElsewhere returns the first most holds that make r a duplicate, each with the name of r that it overlaps.
+func (s *state) holdsElsewhere(from sender, r *Request, most int) (found []Conflict) {
+	run := r.Owner()
+	if !s.holdsAny(run) {
+		return nil
+	}
+	looksBelow := maxPassed
+	for _, w := range s.footprint(r) {
+		s.ownHoldsAround(run, w, &looksBelow, func(h *Hold) bool {
+			mayTakeOver := !r.Deferred && s.isHandedOver(h)
+			if w.clashesWith(h.strength()) && s.isElsewhere(from, h.Session) && !mayTakeOver {
+				found = append(found, Conflict{Name: w.Name, Holders: []Hold{*h}, Waiting: s.waitingAt(w.Name)})
+				return false
+			}
+			return true
+		})
+		if len(found) == most {
+			break
+		}
+	}
+	return found
+}
+
+// ownHoldsAround calls yield for the run's holds on the name of w and above it, and for a tree also below it, until
+// yield returns false. It takes one from looksBelow for each hold below, and stops at zero.
+func (s *state) ownHoldsAround(run Owner, w Want, looksBelow *int, yield func(*Hold) bool) {
+	for text, ok := w.Name.Text, true; ok; text, ok = parent(text) {
+		if h := s.holdOf(run, Name{w.Name.Kind, text}); h != nil && !yield(h) {
+			return
+		}
+		if w.Name.Kind == Key {
+			return
+		}
+	}
+	if w.Scope != Tree {
+		return
+	}
+	for h := range s.holdsByRun.From(runKey{run, Name{Reference, w.Name.Text + "/"}}) {
+		if *looksBelow == 0 || h.Owner() != run || !isInside(h.Name, w.Name) || !yield(h) {
+			return
+		}
+		*looksBelow--
+	}
+}
+
+// refuseDuplicate is occupied for a duplicate. If only the run's request is in the way, it lists no holder.
+func (s *state) refuseDuplicate(from sender, r *Request) Result {
+	result := Result{Code: Occupied, Run: r.Run, Limit: r.Limit, SameRun: true}
+	result.Conflicts = slices.DeleteFunc(s.holdsElsewhere(from, r, MaxBlockers), func(c Conflict) bool {
+		return !s.policy.Sees(r.Caller.User, Want{Name: c.Name})
+	})
+	if name := r.Wants[0].Name; len(result.Conflicts) == 0 && s.policy.Sees(r.Caller.User, Want{Name: name}) {
+		result.Conflicts = []Conflict{{Name: name, Waiting: s.waitingAt(name)}}
+	}
+	return result
+}
+
+// onlyExtends reports whether r takes nothing, and moves no hold: it only changes when the run's holds expire.
+func (s *state) onlyExtends(r *Request) bool {
+	return r.Extend && !r.isForSession() && s.claimOf(r).held()
+}
+
+// decideDuplicate answers an acquire that repeats a deferred request, or is a duplicate. isDecided is false for
+// other acquires.
+func (t *Table) decideDuplicate(cmd *Command, op *Acquire, r *Request) (result Result, isDecided bool) {
+	if !t.has(clientsKeepTheirHolds) {
+		return Result{}, false
+	}
+	from := t.senderOf(cmd)
+	waits := op.Wait > 0 && (!cmd.Session.IsZero() || op.TTL > 0)
+	own := t.deferredOf(r.Owner(), from, op.TTL > 0)
+	switch {
+	case own != nil && waits && t.mayJoin(r, own):
+		return t.rejoin(cmd, op, own), true
+	case !t.isDuplicate(from, r), t.onlyExtends(r):
+		return Result{}, false
+	case !waits:
+		return t.refuseDuplicate(from, r), true
+	case own != nil:
+		return Result{Code: AlreadyWaiting, Run: r.Run, Request: own.Number}, true
+	case t.holdsInSession(r.Owner(), cmd.Session): // the original may need those holds, and no search would see that
+		return t.refuseDuplicate(from, r), true
+	}
+	return t.deferRequest(cmd, op, r), true
+}
+
+// holdsInSession reports whether one of the run's first holds is in that session.
+func (s *state) holdsInSession(run Owner, id SessionID) bool {
+	isInSession := func(h *Hold) bool { return h.Session == id }
+	return !id.IsZero() && slices.ContainsFunc(first(MaxWants, s.holdsOf(run)), isInSession)
+}
+
+// deferRequest is enqueue for a duplicate.
+func (t *Table) deferRequest(cmd *Command, op *Acquire, r *Request) Result {
+	if later := t.laterBuild(r); later != nil {
+		return supersededBy(r, later)
+	}
+	isFull := len(t.deferredRequests(r.Owner())) >= MaxDuplicates ||
+		cmd.Seq != 0 && t.repliesOf(cmd.Session.Number) >= MaxReplies
+	if isFull || t.tooManyRequests(r.Wants, cmd.account()) || t.tooManyHolds(r.needs(), cmd.account()) {
+		return Result{Code: Overloaded, Run: r.Run}
+	}
+	if ok := t.enterSession(op, r); !ok {
+		return Result{Code: Overloaded, Run: r.Run}
+	}
+	t.number(r, cmd)
+	r.Deferred = true
+	r.Place = Place{Turn: r.Number}
+	return t.beginWaiting(r)
+}
+
+// noteRun notes that something of the run has ended, moved or become weaker, so that a duplicate may be admitted.
+func (t *Table) noteRun(run Owner) {
+	if t.deferred.Len() > 0 {
+		t.woken.runs = append(t.woken.runs, run)
+	}
+}
+
+// admitAll admits the duplicates of the runs that noteRun has noted.
+func (t *Table) admitAll() {
+	var last Owner
+	for i := 0; i < len(t.woken.runs); i++ { // a refusal adds to the list
+		if run := t.woken.runs[i]; run != last {
+			last = run
+			for r := t.nextAdmissible(run); r != nil; r = t.nextAdmissible(run) {
+				t.budget.chargeRequest(r)
+				t.admit(r)
+			}
+		}
+	}
+}
+
+// nextAdmissible returns the oldest deferred request of the run that may enter the queue, or nil.
+func (s *state) nextAdmissible(run Owner) *Request {
+	if s.requestOf(run) != nil {
+		return nil
+	}
+	for _, r := range s.deferredRequests(run) {
+		if !s.isLeftOver(r.Session) && !s.isDuplicate(s.senderIn(r.Session), r) {
+			return r
+		}
+	}
+	return nil
+}
+
+// admit puts a deferred request into the queue, at the place that its arrival has given it. It refuses the request
+// if a new one would be refused for its limit or for a deadlock.
+func (t *Table) admit(deferred *Request) {
+	r := *deferred
+	r.Deferred = false
+	asked := Acquire{Limit: r.Limit, Wants: r.Wants}
+	limit, ok := t.limitFor(r.Owner(), &Command{Session: r.Session}, &asked, t.resolve(&r, MaxResources).Wants)
+	if !ok {
+		t.refuseDeferred(deferred, Result{Code: LimitMismatch, Run: r.Run, Limit: limit})
+		return
+	}
+	r.setLimit(limit)
+	if t.ownTurn(&r) != atTheEnd.Turn {
+		r.Place = atTheEnd // it gets a new turn of its class
+	}
+	c := t.claimOf(&r)
+	p, undecided := t.placingOf(c, t.budget.searchFor(&r))
+	if p.cycle != nil {
+		cycle, hidden := p.cycleRuns()
+		t.refuseDeferred(deferred, Result{Code: Deadlock, Run: r.Run, Cycle: cycle, Hidden: hidden})
+		return
+	}
+	t.dropRequest(deferred)
+	if undecided { // the end of the queue is ahead of no holder's request
+		r.Place = Place{Turn: t.nextNumber()}
+	} else {
+		t.lineUp(&r, p)
+	}
+	r.Parked, _ = t.mustPark(c)
+	t.putRequest(&r)
+	t.woken.requests = append(t.woken.requests, r.Number)
+}
+
+func (t *Table) refuseDeferred(r *Request, result Result) {
+	t.dequeue(r, nil)
+	t.settle(r, result, result)
+	t.endIfIdle(r.Session)
+}
+
+// deferredOf returns the run's deferred request that belongs to from, or nil. With orPrivate, one in a private
+// session counts, too.
+func (s *state) deferredOf(run Owner, from sender, orPrivate bool) *Request {
+	for _, r := range s.deferredRequests(run) {
+		if x := s.session(r.Session); x != nil && (from.owns(x) || orPrivate && x.Private) {
+			return r
+		}
+	}
+	return nil
+}
+
+// deferredRequests returns the deferred requests of a run, oldest first.
+func (s *state) deferredRequests(run Owner) (list []*Request) {
+	if s.deferred.Len() == 0 {
+		return nil
+	}
+	for r := range s.deferred.From(deferredKey{run: run}) {
+		if r.Owner() != run {
+			break
+		}
+		list = append(list, r)
+	}
+	return list
+}
+
+type deferredKey struct {
+	run    Owner
+	number uint64
+}
+
+var deferredOfRun = &cowtree.Order[deferredKey, *Request]{
+	Rank: func(k deferredKey) uint64 { return hashOwner(k.run) },
+	Compare: func(r *Request, k deferredKey) int {
+		return cmp.Or(compareOwners(r.Owner(), k.run), cmp.Compare(r.Number, k.number))
+	},
+}
+
+// changeDeferredLists is changeList for all names of a deferred request.
+func (s *state) changeDeferredLists(r *Request, change func(*queueTree, queueEntry)) {
+	for _, w := range r.Wants {
+		w.Mode = nonBlocking
+		change(s.requests[w.Name.Kind].of(w), queueEntry{r, w.Name.Text})
+	}
+}

@@ -1,0 +1,93 @@
+package gate
+
+import (
+	"cmp"
+	"time"
+
+	"lockd/gate/internal/cowtree"
+)
+
+// A job learns of a break a moment later, and then needs time to stop. So the broken hold keeps its name closed
+// until the job has let go, for MaxStopping at most (rule 33). That time is the closed hold's Delay.
+
+// Stopping says which job may still be working under a hold that was broken.
+type Stopping struct {
+	// Run, Session and Token are those of the hold.
+	Run     string
+	Session SessionID
+	Token   uint64
+	// LockDelay follows when the job has let go.
+	LockDelay time.Duration
+}
+
+func (h *Hold) stoppingKey() sessionKey { return sessionKey{h.Stopping.Session.Number, h.Token} }
+
+var stoppingOfSession = &cowtree.Order[sessionKey, *Hold]{
+	Rank:    func(k sessionKey) uint64 { return k.session },
+	Compare: func(h *Hold, k sessionKey) int { return cmp.Compare(h.Token, k.number) },
+}
+
+// stoppingOf returns what a break of h must wait for, or nil. A lock delay of MaxStopping or more outlasts that.
+func (s *state) stoppingOf(h *Hold, lockDelay time.Duration) *Stopping {
+	if !s.has(breaksWaitForHolder) || lockDelay >= MaxStopping || s.session(h.Session) == nil {
+		return nil
+	}
+	return &Stopping{Run: h.Run, Session: h.Session, Token: h.Token, LockDelay: lockDelay}
+}
+
+// letGoOfNames stops waiting for the job that has sent a release, at each name of the release.
+func (t *Table) letGoOfNames(from sender, op *Release) {
+	if t.stopping.Len() == 0 || op.Withdraw {
+		return
+	}
+	for _, g := range op.Gives {
+		var found *Hold
+		looks := 0
+		t.holds[g.Name.Kind].at(g.Name.Text, func(h *Hold) bool {
+			if t.isLetGoBy(h, from, op.Run, g.Token) {
+				found = h
+			}
+			looks++
+			return found == nil && looks < MaxListed
+		})
+		if found != nil {
+			t.letGo(found)
+		}
+	}
+}
+
+// isLetGoBy reports whether a release of run with token, which may be zero, would have ended h before its break.
+func (t *Table) isLetGoBy(h *Hold, from sender, run string, token uint64) bool {
+	job := h.Stopping
+	if job == nil || job.Run != run || h.User != t.caller.User {
+		return false
+	}
+	return token == job.Token || token == 0 && !t.isElsewhere(from, job.Session)
+}
+
+// letGoOfSession stops waiting for the jobs of a session that is closed or has expired. Any beyond the first
+// MaxListed are left to their timers.
+func (t *Table) letGoOfSession(id SessionID) {
+	if t.stopping.Len() == 0 {
+		return
+	}
+	for _, h := range first(MaxListed, t.stopping.From(sessionKey{session: id.Number})) {
+		if h.Stopping.Session == id {
+			t.budget.chargeEndedHolds([]*Hold{h})
+			t.letGo(h)
+		}
+	}
+}
+
+func (t *Table) letGo(h *Hold) {
+	lockDelay := h.Stopping.LockDelay
+	if lockDelay == 0 {
+		t.endTimer(LockDelay, h.Token)
+		return
+	}
+	next := *h
+	next.Stopping, next.Delay = nil, lockDelay
+	t.dropHold(h)
+	t.putHold(&next)
+	t.timer(LockDelay, h.Token, lockDelay)
+}
