@@ -44,7 +44,7 @@ func (t *Table) letGoOfNames(from sender, op *Release) {
 		var found *Hold
 		looks := 0
 		t.holds[g.Name.Kind].at(g.Name.Text, func(h *Hold) bool {
-			if t.isLetGoBy(h, from, op.Run, g.Token) {
+			if t.isLetGoBy(h, from, Owner{t.caller.User, op.Run}, g.Token) {
 				found = h
 			}
 			looks++
@@ -57,12 +57,12 @@ func (t *Table) letGoOfNames(from sender, op *Release) {
 }
 
 // isLetGoBy reports whether a release of run with token, which may be zero, would have ended h before its break.
-func (t *Table) isLetGoBy(h *Hold, from sender, run string, token uint64) bool {
+func (s *state) isLetGoBy(h *Hold, from sender, run Owner, token uint64) bool {
 	job := h.Stopping
-	if job == nil || job.Run != run || h.User != t.caller.User {
+	if job == nil || run != (Owner{h.User, job.Run}) {
 		return false
 	}
-	return token == job.Token || token == 0 && !t.isElsewhere(from, job.Session)
+	return token == job.Token || token == 0 && !s.isElsewhere(from, job.Session)
 }
 
 // letGoOfSession stops waiting for the jobs of a session that is closed or has expired. Any beyond the first
