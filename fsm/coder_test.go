@@ -197,6 +197,21 @@ func TestEncodingsOfLevel5EqualTheGoldenFiles(t *testing.T) {
 	checkGolden(t, "level5_build_record", encode(nil, build, buildRecordFields))
 }
 
+func TestEncodingsOfLevel6EqualTheGoldenFiles(t *testing.T) {
+	name, session := ref("prod/db"), gate.SessionID{Number: 7, Nonce: 9}
+	open := &gate.Command{ClientID: 0xfedc_ba98_7654_3210, Op: &gate.OpenSession{TTL: time.Minute, Nonce: 9}}
+	checkGolden(t, "level6_command_open_session", AppendCommand(nil, open))
+	checkGolden(t, "level6_session", encode(nil, &gate.Session{ID: session, ClientID: open.ClientID}, sessionFields))
+	checkGolden(t, "level6_result", AppendResult(nil, &gate.Result{Code: gate.Occupied, SameRun: true}))
+	request := &gate.Request{Wants: []gate.Want{{Name: name}}, Deferred: true}
+	checkGolden(t, "level6_request", encode(nil, request, requestFields))
+	job := &gate.Stopping{Run: "run-1", Session: session, Token: 77, LockDelay: time.Second}
+	hold := &gate.Hold{Name: name, Stopping: job, HasRepaired: true}
+	checkGolden(t, "level6_hold", encode(nil, hold, holdFields))
+	ending := &gate.Ending{Hold: &gate.Hold{Name: name}, End: gate.EndReleased, Overlooked: true}
+	checkGolden(t, "level6_ending", encode(nil, ending, endingFields))
+}
+
 func TestEncodingsOfLevel4EqualTheGoldenFiles(t *testing.T) {
 	attributes := gate.Attributes{Through: "prod", AlsoThrough: "prod/db\n", Outer: "deploy"}
 	wants, client := []gate.Want{{Name: ref("prod/db")}}, gate.Client{Name: "page"}

@@ -125,10 +125,16 @@ func randomCommand(random *rand.Rand, view *gate.View, i uint64) *gate.Command {
 	session, hold := pick(random, slices.Collect(view.AllSessions())...), pick(random, slices.Collect(view.AllHolds())...)
 	run, what := fmt.Sprint("r", random.IntN(8)), random.IntN(20)
 	if session == nil || what < 2 {
-		return &gate.Command{Op: &gate.OpenSession{TTL: time.Minute, LockDelay: pick(random, 0, time.Second), Nonce: i + 1}}
+		open := &gate.Command{Op: &gate.OpenSession{TTL: time.Minute, LockDelay: pick(random, 0, time.Second), Nonce: i + 1}}
+		if view.Counters().Level() >= 6 {
+			open.ClientID = gate.ClientID(random.IntN(3))
+		}
+		return open
 	}
 	cmd := &gate.Command{Session: session.ID, Seq: pick(random, 0, i+2, i+3), Acked: i}
 	switch {
+	case view.Counters().Level() >= 6 && hold != nil && random.IntN(6) == 0:
+		cmd.Op = randomOpOfLevel6(random, run, hold)
 	case view.Counters().Level() >= 5 && random.IntN(100) == 0:
 		by := pick[gate.Wall](random, 3000, -7_920_000)
 		return &gate.Command{Op: &gate.StepClock{By: by, Inherited: pick(random, 0, view.Counters().Token-3)}}
@@ -275,4 +281,15 @@ func randomOpOfLevel5(random *rand.Rand, run string, hasSeq bool) gate.Op {
 	op.BuildNumber, op.Through = random.Uint64N(9), pick(random, "", "", name.Text)
 	op.Latest = pick(random, false, hasSeq)
 	return op
+}
+
+// randomOpOfLevel6 returns an operation that meets what level 6 adds. hold is that of any run, or a closed one.
+func randomOpOfLevel6(random *rand.Rand, run string, hold *gate.Hold) gate.Op {
+	if job := hold.Stopping; job != nil {
+		return &gate.Release{Run: job.Run, Gives: []gate.Give{{Name: hold.Name, Token: pick(random, 0, job.Token)}}}
+	}
+	if hold.Run == "" {
+		return randomAcquire(random, run)
+	}
+	return &gate.Acquire{Run: hold.Run, Wants: []gate.Want{{Name: hold.Name}}, Wait: pick(random, 0, time.Minute)}
 }

@@ -67,7 +67,11 @@ func (c crowd) play(l *log) {
 func (c *crowd) prepare() {
 	c.view, _ = c.FSM.View()
 	for i, id := range c.sessions {
-		if _, isLive := c.view.Session(id); !isLive {
+		switch _, isLive := c.view.Session(id); {
+		case isLive:
+		case c.level >= 6 && i == len(c.sessions)-1:
+			c.sessions[i] = c.loneSession()
+		default:
 			c.sessions[i] = c.openSession()
 		}
 	}

@@ -39,6 +39,9 @@ func (l *log) entry(commands ...*gate.Command) []gate.Outcome {
 				l.t.Fatal(err)
 			}
 		}
+		if l.level >= gate.ClientIDLevel && cmd.Session.IsZero() && cmd.ClientID == 0 {
+			cmd.ClientID = usualClient
+		}
 		if cmd.Level() <= l.level {
 			batch.Commands = append(batch.Commands, fsm.AppendCommand(nil, cmd))
 		}

@@ -42,6 +42,9 @@ var workloads = []workload{
 	{"long-history", 4, longHistory},
 	{"outdated-builds", 5, outdatedBuilds},
 	{"clock-steps", 5, clockSteps},
+	{"duplicates", 6, duplicates},
+	{"broken-jobs", 6, brokenJobs},
+	{"nested-ring", 6, nestedRing},
 }
 
 func workloadsOf(level uint32) []workload {
