@@ -104,6 +104,7 @@ func (t *Table) releaseRun(from sender, op *ReleaseRun) Result {
 		}
 		return Result{Code: NotHeld, Run: op.Run, Missing: []Name{name}, SameRun: true}
 	}
+	t.letGoOfRun(from, run)
 	for _, h := range holds {
 		if t.isDisowned(h.Session) {
 			t.expireHold(h) // passing over it would be work without a bound

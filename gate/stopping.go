@@ -41,17 +41,31 @@ func (t *Table) letGoOfNames(from sender, op *Release) {
 		return
 	}
 	for _, g := range op.Gives {
-		var found *Hold
+		var found []*Hold
 		looks := 0
 		t.holds[g.Name.Kind].at(g.Name.Text, func(h *Hold) bool {
 			if t.isLetGoBy(h, from, Owner{t.caller.User, op.Run}, g.Token) {
-				found = h
+				found = append(found, h)
 			}
 			looks++
-			return found == nil && looks < MaxListed
+			return looks < MaxListed
 		})
-		if found != nil {
-			t.letGo(found)
+		for _, h := range found {
+			t.letGo(h)
+		}
+	}
+}
+
+// letGoOfRun stops waiting for the jobs whose holds the release of a whole run would have ended. Broken holds beyond
+// the table's first MaxListed are left to their timers.
+func (t *Table) letGoOfRun(from sender, run Owner) {
+	if t.stopping.Len() == 0 {
+		return
+	}
+	for _, h := range first(MaxListed, t.stopping.All) {
+		if t.isLetGoBy(h, from, run, 0) {
+			t.budget.chargeEndedHolds([]*Hold{h})
+			t.letGo(h)
 		}
 	}
 }
