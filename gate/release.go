@@ -40,7 +40,7 @@ func (t *Table) release(cmd *Command, op *Release) Result {
 // releasable returns the answer to a release, and the requests that it withdraws.
 func (s *state) releasable(cmd *Command, op *Release) (result Result, withdrawn []*Request) {
 	run, from := Owner{cmd.Caller.User, op.Run}, s.senderOf(cmd)
-	requests, isRequestElsewhere := s.withdrawable(run, from, op)
+	requests, elsewhere := s.withdrawable(run, from, op)
 	result = Result{Code: Released, Run: op.Run, Grants: make([]Grant, 0, len(op.Gives))}
 	for _, g := range op.Gives {
 		h := s.liveHoldOf(run, g.Name)
@@ -56,7 +56,9 @@ func (s *state) releasable(cmd *Command, op *Release) (result Result, withdrawn 
 			result.Grants = append(result.Grants, Grant{Name: g.Name})
 		default:
 			result.Missing = append(result.Missing, g.Name)
-			result.SameRun = result.SameRun || isHoldElsewhere || isRequestElsewhere
+			wouldEnd := isHoldElsewhere && !op.Withdraw
+			wouldWithdraw := elsewhere != nil && elsewhere.names(g.Name) && (op.Withdraw || g.Token == 0)
+			result.SameRun = result.SameRun || wouldEnd || wouldWithdraw
 		}
 	}
 	if result.Missing != nil {
@@ -65,16 +67,17 @@ func (s *state) releasable(cmd *Command, op *Release) (result Result, withdrawn 
 	return result, requests
 }
 
-// withdrawable returns the run's requests for a name of op that from may withdraw. isElsewhere says that the run's
-// request in the queue is for such a name, but belongs to another client.
-func (s *state) withdrawable(run Owner, from sender, op *Release) (requests []*Request, isElsewhere bool) {
+// withdrawable returns the run's requests for a name of op that from may withdraw. elsewhere is the run's request
+// in the queue if that is for such a name, but belongs to another client.
+func (s *state) withdrawable(run Owner, from sender, op *Release) (requests []*Request, elsewhere *Request) {
 	isNamed := func(r *Request) bool {
 		return r != nil && slices.ContainsFunc(op.Gives, func(g Give) bool { return r.names(g.Name) })
 	}
 	if r := s.liveRequestOf(run); isNamed(r) {
-		isElsewhere = !s.mayWithdraw(from, r)
-		if !isElsewhere {
+		if s.mayWithdraw(from, r) {
 			requests = append(requests, r)
+		} else {
+			elsewhere = r
 		}
 	}
 	// A release with a token comes from the holder, and not from a duplicate in a private session.
@@ -82,7 +85,7 @@ func (s *state) withdrawable(run Owner, from sender, op *Release) (requests []*R
 	if r := s.deferredOf(run, from, from.session.IsZero() && !hasToken); isNamed(r) {
 		requests = append(requests, r)
 	}
-	return requests, isElsewhere
+	return requests, elsewhere
 }
 
 // mayWithdraw reports whether from may withdraw r. A request for a persistent hold needs no session for that, as the
