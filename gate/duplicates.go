@@ -171,15 +171,15 @@ func (t *Table) decideDuplicate(cmd *Command, op *Acquire, r *Request) (result R
 	from := t.senderOf(cmd)
 	waits := op.Wait > 0 && (!cmd.Session.IsZero() || op.TTL > 0)
 	own := t.deferredOf(r.Owner(), from, op.TTL > 0)
-	switch {
-	case own != nil && waits && t.mayJoin(r, own):
-		return t.rejoin(cmd, op, own), true
+	switch repeated := t.repeatedBy(r, own); {
+	case repeated != nil && waits:
+		return t.rejoin(cmd, op, repeated), true
 	case !t.isDuplicate(from, r), t.onlyExtends(r):
 		return Result{}, false
 	case !waits:
 		return t.refuseDuplicate(from, r), true
 	case own != nil:
-		return Result{Code: AlreadyWaiting, Run: r.Run, Request: own.Number}, true
+		return Result{Code: AlreadyWaiting, Run: r.Run, Request: own[0].Number}, true
 	case t.holdsInSession(r.Owner(), cmd.Session): // the original may need those holds, and no search would see that
 		return t.refuseDuplicate(from, r), true
 	}
@@ -208,7 +208,9 @@ func (t *Table) deferRequest(cmd *Command, op *Acquire, r *Request) Result {
 	t.number(r, cmd)
 	r.Deferred = true
 	r.Place = Place{Turn: r.Number}
-	return t.beginWaiting(r)
+	result := t.beginWaiting(r)
+	t.noteRun(r.Owner()) // the command may have had another ClientID than its session, which counts from now on
+	return result
 }
 
 // noteRun notes that something of the run has ended, moved or become weaker, so that a duplicate may be admitted.
@@ -284,12 +286,22 @@ func (t *Table) refuseDeferred(r *Request, result Result) {
 	t.endIfIdle(r.Session)
 }
 
-// deferredOf returns the run's deferred request that belongs to from, or nil. With orPrivate, one in a private
+// deferredOf returns the run's deferred requests that belong to from, or nil. With orPrivate, one in a private
 // session counts, too.
-func (s *state) deferredOf(run Owner, from sender, orPrivate bool) *Request {
+func (s *state) deferredOf(run Owner, from sender, orPrivate bool) (own []*Request) {
 	for _, r := range s.deferredRequests(run) {
 		if x := s.session(r.Session); x != nil && (from.owns(x) || orPrivate && x.Private) {
-			return r
+			own = append(own, r)
+		}
+	}
+	return own
+}
+
+// repeatedBy returns the first of the deferred requests that r may join, or nil.
+func (s *state) repeatedBy(r *Request, deferred []*Request) *Request {
+	for _, waiting := range deferred {
+		if s.mayJoin(r, waiting) {
+			return waiting
 		}
 	}
 	return nil

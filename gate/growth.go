@@ -56,7 +56,7 @@ func (s *state) renews(cmd *Command, op *Acquire) bool {
 	}
 	from := s.senderOf(cmd)
 	if own := s.deferredOf(r.Owner(), from, op.TTL > 0); own != nil || s.isDuplicate(from, r) {
-		return own != nil && s.mayJoin(r, own)
+		return s.repeatedBy(r, own) != nil
 	}
 	c, waiting := s.claimOf(r), s.requestOf(r.Owner())
 	if c.held() {

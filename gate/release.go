@@ -25,9 +25,7 @@ func (t *Table) release(cmd *Command, op *Release) Result {
 			result.Kept = result.Kept || keep != nil
 		}
 	}
-	for _, r := range withdrawn {
-		t.leave(r, Occupied, true)
-	}
+	t.withdrawAll(withdrawn)
 	if op.Close {
 		if x := t.session(session); x != nil && t.idle(session.Number) {
 			t.letGoOfSession(session)
@@ -82,8 +80,10 @@ func (s *state) withdrawable(run Owner, from sender, op *Release) (requests []*R
 	}
 	// A release with a token comes from the holder, and not from a duplicate in a private session.
 	hasToken := slices.ContainsFunc(op.Gives, func(g Give) bool { return g.Token != 0 })
-	if r := s.deferredOf(run, from, from.session.IsZero() && !hasToken); isNamed(r) {
-		requests = append(requests, r)
+	for _, r := range s.deferredOf(run, from, from.session.IsZero() && !hasToken) {
+		if isNamed(r) {
+			requests = append(requests, r)
+		}
 	}
 	return requests, elsewhere
 }
@@ -102,7 +102,7 @@ func (t *Table) releaseRun(from sender, op *ReleaseRun) Result {
 	holds, own := t.firstHolds(t.holdsOf(run)), t.deferredOf(run, from, from.session.IsZero())
 	if name, found := t.firstElsewhere(from, run, holds); found {
 		if own != nil { // a duplicate gives up
-			t.leave(own, Occupied, true)
+			t.withdrawAll(own)
 			return result
 		}
 		return Result{Code: NotHeld, Run: op.Run, Missing: []Name{name}, SameRun: true}
@@ -120,10 +120,14 @@ func (t *Table) releaseRun(from sender, op *ReleaseRun) Result {
 	if r := t.liveRequestOf(run); r != nil && !result.More {
 		t.leave(r, Occupied, true)
 	}
-	if own != nil {
-		t.leave(own, Occupied, true)
-	}
+	t.withdrawAll(own)
 	return result
+}
+
+func (t *Table) withdrawAll(requests []*Request) {
+	for _, r := range requests {
+		t.leave(r, Occupied, true)
+	}
 }
 
 // firstElsewhere returns the name of the first of holds that belongs to another client than from, or else the first
