@@ -176,6 +176,8 @@ func (t *Table) decideDuplicate(cmd *Command, op *Acquire, r *Request) (result R
 		return t.rejoin(cmd, op, repeated), true
 	case !t.isDuplicate(from, r), t.onlyExtends(r):
 		return Result{}, false
+	case op.Extend && t.claimOf(r).notHeld() != nil: // rule 22
+		return Result{Code: NotHeld, Run: r.Run, Missing: t.claimOf(r).notHeld()}, true
 	case !waits:
 		return t.refuseDuplicate(from, r), true
 	case own != nil:
