@@ -67,10 +67,29 @@ func (s *state) isDuplicate(from sender, r *Request) bool {
 		return false
 	}
 	waiting := s.requestOf(r.Owner())
-	if waiting != nil && s.isElsewhere(from, waiting.Session) && s.mustFollow(r, waiting) {
+	if waiting != nil && s.isElsewhere(from, waiting.Session) && s.mustFollow(r, waiting) && !s.onlyReenters(r) {
 		return true
 	}
 	return len(s.holdsElsewhere(from, r, 1)) > 0
+}
+
+// onlyReenters reports whether the run holds all of r already, where r would put it. A grant then changes nothing.
+func (s *state) onlyReenters(r *Request) bool {
+	if !s.holdsAny(r.Owner()) {
+		return false
+	}
+	c := s.claimOf(r)
+	if !c.held() {
+		return false
+	}
+	session := r.holdSession()
+	if r.opensSession && !r.Persistent {
+		if !s.isHandedOver(c.own[0]) {
+			return false
+		}
+		session = c.own[0].Session
+	}
+	return !slices.ContainsFunc(c.own, func(h *Hold) bool { return h.Session != session || h.IsKept() })
 }
 
 // mustFollow reports whether r overlaps the request of another client of its run, and may not replace it. A hotfix
