@@ -214,6 +214,13 @@ func release(run, text string) *gate.Command {
 	return &gate.Command{Op: &gate.Release{Run: run, Gives: []gate.Give{{Name: key(text)}}}}
 }
 
+// releaseIn is release for a hold in a session.
+func releaseIn(session gate.SessionID, run, text string) *gate.Command {
+	cmd := release(run, text)
+	cmd.Session = session
+	return cmd
+}
+
 // do has the node apply the command and fails the test if that fails.
 func do(t *testing.T, n *Node, cmd *gate.Command, want gate.Code) *Reply {
 	t.Helper()

@@ -216,7 +216,7 @@ func TestASubmittedRequestThatWaitsIsAnsweredTwice(t *testing.T) {
 			if s := <-calls; s.nth != 1 || s.err != nil || s.reply.Result.Code != gate.Acquired {
 				t.Errorf("%s: %+v: %v", n.config.ID, s.reply, s.err)
 			}
-			do(t, leader, release("run-2", "k"), gate.Released)
+			do(t, leader, releaseIn(session, "run-2", "k"), gate.Released)
 		}
 	})
 }
@@ -237,7 +237,7 @@ func TestAClosedReplyGetsNoLateReply(t *testing.T) {
 			t.Errorf("%d still wait", waiting)
 		}
 		do(t, leader, release("run-1", "k"), gate.Released)
-		do(t, leader, release("run-2", "k"), gate.Released)
+		do(t, leader, releaseIn(session, "run-2", "k"), gate.Released)
 		synctest.Wait()
 		if len(closed)+len(ended) != 0 {
 			t.Error("a second call came")

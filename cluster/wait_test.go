@@ -2,11 +2,13 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
 	"lockd/cluster/internal/proposer"
 	"lockd/gate"
+	"lockd/test/testenv"
 )
 
 func TestQueuedRequestIsAnsweredWhenTheHolderReleases(t *testing.T) {
@@ -30,7 +32,7 @@ func TestQueuedRequestIsAnsweredWhenTheHolderReleases(t *testing.T) {
 			if took := time.Since(began); took > 10*time.Millisecond {
 				t.Errorf("%s: the hand-over took %s", n.config.ID, took)
 			}
-			do(t, leader, release("run-2", "k"), gate.Released)
+			do(t, leader, releaseIn(session, "run-2", "k"), gate.Released)
 		}
 	})
 }
@@ -60,7 +62,7 @@ func TestAnAnswerBeforeItsWaiterRegistersIsNotLost(t *testing.T) {
 				t.Errorf("code %d", result.Code)
 			}
 			<-done
-			do(t, leader, release("run-2", "k"), gate.Released)
+			do(t, leader, releaseIn(session, "run-2", "k"), gate.Released)
 		}
 	})
 }
@@ -82,7 +84,7 @@ func TestQueuedRequestsSurviveTheLossOfTheLeader(t *testing.T) {
 		if first.Result.Code != gate.Acquired {
 			t.Fatalf("code %d", first.Result.Code)
 		}
-		do(t, next, release(first.Result.Run, "k"), gate.Released)
+		do(t, next, releaseIn(first.Result.Session, first.Result.Run, "k"), gate.Released)
 		if second := late(t, replies[1], time.Minute); second.Result.Code != gate.Acquired {
 			t.Errorf("code %d", second.Result.Code)
 		}
@@ -228,36 +230,47 @@ func TestShutdownEndsWaits(t *testing.T) {
 }
 
 // Two connections of one run wait for the same names, one with a session of its own.
-// Whichever takes the request up first with the next leader, the session on which it
-// then waits must be kept alive.
+// Whichever takes its request up first with the next leader, each session on which a
+// request then waits must be kept alive. At level 5 they share one request, and get one hold.
 func TestTheSessionOfAResumedRequestIsRenewed(t *testing.T) {
 	for name, first := range map[string]bool{"taken up first": true, "taken up last": false} {
-		t.Run(name, func(t *testing.T) {
-			inCluster(t, func(t *testing.T, c *testCluster) {
-				leader := c.leader()
-				node := c.followers(leader)[0]
-				do(t, node, acquire("holder", "k"), gate.Acquired)
-				private := waitFor(gate.SessionID{}, "run-1", "k", time.Hour)
-				private.Op.(*gate.Acquire).TTL = 2 * time.Second
-				alone := do(t, node, private, gate.Queued)
-				session := openSession(t, node, time.Hour)
-				joined := do(t, node, waitFor(session, "run-1", "k", time.Hour), gate.Queued)
-
-				resume := []*proposer.Waiter{joined.waiter, alone.waiter}
-				if first {
-					resume[0], resume[1] = resume[1], resume[0]
-				}
-				for _, w := range resume {
-					w.Resume()
-				}
-				time.Sleep(time.Minute)
-				do(t, node, release("holder", "k"), gate.Released)
-				for i, reply := range []*Reply{alone, joined} {
-					if got := late(t, reply, time.Second); got.Result.Code != gate.Acquired {
-						t.Errorf("waiter %d: %+v", i+1, got.Result)
+		for _, level := range []uint32{5, gate.MaxLevel} {
+			t.Run(fmt.Sprint(name, " at level ", level), func(t *testing.T) {
+				testenv.Bubble(t, func(t *testing.T) {
+					c := newTestCluster(t, 3, func(*Config) {})
+					for _, id := range c.members {
+						c.stores[id] = storesAtLevel(t, c.members, level)
 					}
-				}
+					c.run(func() { resumeTwoRequestsOfOneRun(t, c.followers(c.leader())[0], first) })
+				})
 			})
-		})
+		}
+	}
+}
+
+// resumeTwoRequestsOfOneRun expects that run-1 holds k.
+func resumeTwoRequestsOfOneRun(t *testing.T, node *Node, isPrivateFirst bool) {
+	private := waitFor(gate.SessionID{}, "run-2", "k", time.Hour)
+	private.Op.(*gate.Acquire).TTL = 2 * time.Second
+	alone := do(t, node, private, gate.Queued)
+	session := openSession(t, node, time.Hour)
+	second := do(t, node, waitFor(session, "run-2", "k", time.Hour), gate.Queued)
+
+	resume := []*proposer.Waiter{second.waiter, alone.waiter}
+	if isPrivateFirst {
+		resume[0], resume[1] = resume[1], resume[0]
+	}
+	for _, w := range resume {
+		w.Resume()
+	}
+	time.Sleep(time.Minute)
+	do(t, node, release("run-1", "k"), gate.Released)
+	for i, reply := range []*Reply{alone, second} {
+		if got := late(t, reply, time.Second); got.Result.Code != gate.Acquired {
+			t.Errorf("waiter %d: %+v", i+1, got.Result)
+		}
+		if node.Level() > 5 {
+			do(t, node, releaseIn(reply.Result.Session, "run-2", "k"), gate.Released)
+		}
 	}
 }
