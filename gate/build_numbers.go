@@ -62,15 +62,6 @@ func (s *state) checkBuildNumber(cmd *Command, r *Request) (refusal Result, ok b
 	return Result{}, true
 }
 
-// refuseOutdated ends a waiting request whose build is outdated.
-func (t *Table) refuseOutdated(r *Request) Result {
-	refusal := t.builds.refusal(r)
-	t.dequeue(r, nil)
-	t.settle(r, refusal, refusal)
-	t.endIfIdle(r.Session)
-	return refusal
-}
-
 func (t *Table) resetBuildNumber(op *ResetBuildNumber) Result {
 	if !t.policy.MayBreak(t.caller.User, op.Name) {
 		return Result{Code: Forbidden, Missing: []Name{op.Name}}

@@ -129,7 +129,7 @@ func (s *state) holdsElsewhere(from sender, r *Request, most int) (found []Confl
 	for _, w := range s.footprint(r) {
 		s.ownHoldsAround(run, w, &looksBelow, func(h *Hold) bool {
 			mayTakeOver := !r.Deferred && s.isHandedOver(h)
-			if w.clashesWith(h.strength()) && s.isElsewhere(from, h.Session) && !mayTakeOver {
+			if w.clashesWith(h.strength()) && s.isElsewhere(from, h.Session) && !mayTakeOver && s.mayReach(r, h) {
 				found = append(found, Conflict{Name: w.Name, Holders: []Hold{*h}, Waiting: s.waitingAt(w.Name)})
 				return false
 			}
@@ -140,6 +140,27 @@ func (s *state) holdsElsewhere(from sender, r *Request, most int) (found []Confl
 		}
 	}
 	return found
+}
+
+// mayReach reports whether a grant of r could clash with h, which its footprint overlaps. It is false if r is a
+// selector that cannot take the name of h, so that two clients of a run can each select a device of one pool.
+func (s *state) mayReach(r *Request, h *Hold) bool {
+	if !r.isUnresolved() || h.Scope == Tree || h.Select == r.Select || s.awaits(r, h.Name) {
+		return true
+	}
+	for text, ok := parent(h.Name.Text); ok && len(text) > len(r.base().Text); text, ok = parent(text) {
+		if above := s.holdOf(r.Owner(), Name{Reference, text}); above != nil && above.Scope == Tree {
+			return true // the selector may strengthen that tree
+		}
+	}
+	return false
+}
+
+// takesFromElsewhere reports whether a queued selector would get wants that clash with a hold of another client of
+// its run. That happens only if a resource was added or relabelled while it waited.
+func (s *state) takesFromElsewhere(r *Request, wants []Want) bool {
+	return r.Select != "" && s.has(clientsKeepTheirHolds) &&
+		len(s.holdsElsewhere(s.senderIn(r.Session), r.narrowed(wants), 1)) > 0
 }
 
 // ownHoldsAround calls yield for the run's holds on the name of w and above it, and for a tree also below it, until
@@ -276,7 +297,7 @@ func (t *Table) admit(deferred *Request) {
 	asked := Acquire{Limit: r.Limit, Wants: r.Wants}
 	limit, ok := t.limitFor(r.Owner(), &Command{Session: r.Session}, &asked, t.resolve(&r, MaxResources).Wants)
 	if !ok {
-		t.refuseDeferred(deferred, Result{Code: LimitMismatch, Run: r.Run, Limit: limit})
+		t.refuseWaiting(deferred, Result{Code: LimitMismatch, Run: r.Run, Limit: limit})
 		return
 	}
 	r.setLimit(limit)
@@ -287,7 +308,7 @@ func (t *Table) admit(deferred *Request) {
 	p, undecided := t.placingOf(c, t.budget.searchFor(&r))
 	if p.cycle != nil {
 		cycle, hidden := p.cycleRuns()
-		t.refuseDeferred(deferred, Result{Code: Deadlock, Run: r.Run, Cycle: cycle, Hidden: hidden})
+		t.refuseWaiting(deferred, Result{Code: Deadlock, Run: r.Run, Cycle: cycle, Hidden: hidden})
 		return
 	}
 	t.dropRequest(deferred)
@@ -299,12 +320,6 @@ func (t *Table) admit(deferred *Request) {
 	r.Parked, _ = t.mustPark(c)
 	t.putRequest(&r)
 	t.woken.requests = append(t.woken.requests, r.Number)
-}
-
-func (t *Table) refuseDeferred(r *Request, result Result) {
-	t.dequeue(r, nil)
-	t.settle(r, result, result)
-	t.endIfIdle(r.Session)
 }
 
 // deferredOf returns the run's deferred requests that belong to from, or nil. With orPrivate, one in a private

@@ -144,10 +144,13 @@ func (t *Table) since(at Wall) time.Duration {
 }
 
 // grantRequest ends a request by the grant of wants, which are all or some of its own, and returns its result.
-// It refuses the request instead if its build has become outdated while it waited.
+// It refuses the request instead if its build has become outdated while it waited, or if it has become a duplicate.
 func (t *Table) grantRequest(r *Request, wants []Want) Result {
 	if t.builds.isOutdated(r) {
-		return t.refuseOutdated(r)
+		return t.refuseWaiting(r, t.builds.refusal(r))
+	}
+	if t.takesFromElsewhere(r, wants) {
+		return t.refuseWaiting(r, t.refuseDuplicate(t.senderIn(r.Session), r))
 	}
 	t.dropRequest(r)
 	t.noteRun(r.Owner())
@@ -174,6 +177,14 @@ func (t *Table) grantRequest(r *Request, wants []Want) Result {
 	result.Waited = t.since(r.At)
 	t.settle(r, result, result)
 	return result
+}
+
+// refuseWaiting ends a waiting request with that refusal, and returns it.
+func (t *Table) refuseWaiting(r *Request, refusal Result) Result {
+	t.dequeue(r, nil)
+	t.settle(r, refusal, refusal)
+	t.endIfIdle(r.Session)
+	return refusal
 }
 
 // leave ends a request without a grant: code is Occupied when its wait is over or

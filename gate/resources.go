@@ -135,6 +135,11 @@ func (t *Table) replaceResource(old, x *Resource) {
 	if t.hasSelectors() {
 		t.changePools(cmp.Or(x, old).Name)
 	}
+	if old != nil && t.deferred.Len() > 0 { // a deferred selector may no longer match what its run holds there
+		for _, h := range t.holdsCovering(old.Name) {
+			t.noteRun(h.Owner())
+		}
+	}
 }
 
 // changePools notes that a name may have joined or left the pools of waiting requests. Those may now wait for
