@@ -76,7 +76,13 @@ func (s *state) isLetGoBy(h *Hold, from sender, run Owner, token uint64) bool {
 	if job == nil || run != (Owner{h.User, job.Run}) {
 		return false
 	}
-	return token == job.Token || token == 0 && !s.isElsewhere(from, job.Session)
+	if token != 0 {
+		return token == job.Token
+	}
+	if s.session(job.Session) == nil { // a private session has ended with the break
+		return from.session.IsZero()
+	}
+	return !s.isElsewhere(from, job.Session)
 }
 
 // letGoOfSession stops waiting for the jobs of a session that is closed or has expired. Any beyond the first
