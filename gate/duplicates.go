@@ -220,10 +220,10 @@ func (t *Table) decideDuplicate(cmd *Command, op *Acquire, r *Request) (result R
 		return Result{Code: NotHeld, Run: r.Run, Missing: t.claimOf(r).notHeld()}, true
 	case !waits:
 		return t.refuseDuplicate(from, r), true
-	case own != nil:
-		return Result{Code: AlreadyWaiting, Run: r.Run, Request: own[0].Number}, true
 	case t.holdsInSession(r.Owner(), cmd.Session): // the original may need those holds, and no search would see that
 		return t.refuseDuplicate(from, r), true
+	case own != nil:
+		return Result{Code: AlreadyWaiting, Run: r.Run, Request: own[0].Number}, true
 	}
 	return t.deferRequest(cmd, op, r), true
 }
