@@ -2,6 +2,7 @@ package gate_test
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"time"
 
@@ -29,6 +30,10 @@ type generator struct {
 	// hasFreezes says that it sets and removes freezes, and often nests runs and retries.
 	hasFreezes bool
 	hasDeploys bool
+	// strays is the percentage of commands that name any session, and not one that their run already uses.
+	strays int
+	// hasNesting says that runs often wait on behalf of others, and hasWriters that one name sees many crashes.
+	hasNesting, hasWriters bool
 }
 
 var (
@@ -50,7 +55,8 @@ func universeNames() []gate.Name {
 
 func newGenerator(s source, m *model) *generator {
 	return &generator{source: s, model: m, queuedAs: map[gate.Op]uint64{}, seqs: map[uint64]uint64{},
-		hasLab: s.n(2) == 1, hasFreezes: s.n(3) > 0, hasDeploys: s.n(3) == 0}
+		hasLab: s.n(2) == 1, hasFreezes: s.n(3) > 0, hasDeploys: s.n(3) == 0,
+		strays: []int{10, 40, 100}[s.n(3)], hasNesting: s.n(4) == 0, hasWriters: s.n(4) == 0}
 }
 
 func (g *generator) chance(percent int) bool { return g.n(100) < percent }
@@ -82,6 +88,9 @@ func (g *generator) scope() gate.Scope {
 // next makes the next command, and remembers it.
 func (g *generator) next() *gate.Command {
 	cmd := g.make()
+	if _, opens := cmd.Op.(*gate.OpenSession); opens || g.chance(15) {
+		cmd.ClientID = gate.ClientID(g.n(3))
+	}
 	g.sent = append(g.sent, cmd)
 	return cmd
 }
@@ -107,6 +116,14 @@ func (g *generator) make() *gate.Command {
 		return g.freezing()
 	case g.hasDeploys && g.chance(20):
 		return g.deploy()
+	case g.hasNesting && g.chance(35):
+		return g.nested()
+	case g.hasWriters && g.chance(35):
+		return g.readOrWrite()
+	case g.chance(g.strays / 8):
+		return g.duplicate()
+	case g.chance(20) && slices.ContainsFunc(g.model.holds, isStopping):
+		return g.letGo()
 	case c < 42:
 		return g.acquire()
 	case c < 56:
@@ -117,7 +134,7 @@ func (g *generator) make() *gate.Command {
 		return g.expire()
 	case c < 79 || len(g.model.sessions) < 2:
 		return &gate.Command{Op: &gate.OpenSession{
-			TTL: 10 * time.Second, LockDelay: time.Duration(g.n(2)*5) * time.Second,
+			TTL: 10 * time.Second, LockDelay: time.Duration(g.n(2)*(1+g.n(2))*5) * time.Second,
 			Client: g.client(), Nonce: g.fresh(),
 		}}
 	case c < 83:
@@ -131,7 +148,8 @@ func (g *generator) make() *gate.Command {
 	case c < 93:
 		return g.breakHold()
 	case c < 95:
-		return &gate.Command{Op: &gate.ReleaseRun{Run: g.run()}}
+		op := &gate.ReleaseRun{Run: g.run()}
+		return &gate.Command{Session: []gate.SessionID{g.sessionFor(op), {}}[g.n(2)], Op: op}
 	case c < 98:
 		return &gate.Command{Session: g.session(), Op: &gate.CloseSession{}}
 	default:
@@ -155,6 +173,110 @@ func (g *generator) session() gate.SessionID {
 	return g.model.sessions[g.n(len(g.model.sessions))].ID
 }
 
+// sessionFor is a session in which the run of op holds or waits, unless the command strays.
+func (g *generator) sessionFor(op gate.Op) gate.SessionID {
+	run := reflect.ValueOf(op).Elem().FieldByName("Run")
+	if !run.IsValid() || g.chance(g.strays) {
+		return g.session()
+	}
+	var used []gate.SessionID
+	for _, h := range g.model.holds {
+		if h.Run == run.String() && !h.Session.IsZero() {
+			used = append(used, h.Session)
+		}
+	}
+	for _, r := range those(g.model.listed(), func(r gate.Request) bool { return r.Run == run.String() }) {
+		used = append(used, r.Session)
+	}
+	if used == nil {
+		return g.session()
+	}
+	return used[g.n(len(used))]
+}
+
+// request is any waiting request of a run, queued or deferred.
+func (g *generator) request(run string) (gate.Request, bool) {
+	all := those(g.model.listed(), func(r gate.Request) bool { return r.Run == run })
+	if all == nil {
+		return gate.Request{}, false
+	}
+	return all[g.n(len(all))], true
+}
+
+// duplicate sends a recent acquire again, as another process would.
+func (g *generator) duplicate() *gate.Command {
+	acquires := those(g.sent, func(cmd *gate.Command) bool {
+		_, ok := cmd.Op.(*gate.Acquire)
+		return ok
+	})
+	if acquires == nil {
+		return g.acquire()
+	}
+	a := *acquires[len(acquires)-1-g.n(min(len(acquires), 6))].Op.(*gate.Acquire)
+	a.Resume, a.Open, a.TTL, a.Nonce, a.Wait = 0, nil, 0, 0, 20*time.Second
+	if g.chance(15) {
+		a.TTL, a.Nonce, a.Latest = 10*time.Second, g.fresh(), false
+		return &gate.Command{Op: &a}
+	}
+	cmd := g.in(&a, 0)
+	a.Latest = a.Latest && cmd.Seq != 0
+	return cmd
+}
+
+func isStopping(h gate.Hold) bool { return h.Stopping != nil }
+
+// letGo releases a broken hold, mostly as its holder would.
+func (g *generator) letGo() *gate.Command {
+	broken := those(g.model.holds, isStopping)
+	h := broken[g.n(len(broken))]
+	session := []gate.SessionID{h.Stopping.Session, h.Stopping.Session, g.session(), {}}[g.n(4)]
+	if g.chance(20) {
+		return &gate.Command{Session: session, Op: &gate.ReleaseRun{Run: h.Stopping.Run}}
+	}
+	give := g.give(&gate.Hold{Name: h.Name, Token: h.Stopping.Token})
+	return &gate.Command{Session: session, Op: &gate.Release{Run: h.Stopping.Run, Gives: []gate.Give{give}}}
+}
+
+// nested lets the first two runs hold names, and the others ask for names on their behalf.
+func (g *generator) nested() *gate.Command {
+	a := &gate.Acquire{Run: g.run(), Wants: []gate.Want{{Name: g.ref()}}}
+	if g.chance(25) {
+		a.Wants = nil
+		g.references(a)
+	}
+	if i := slices.Index(universeRuns, a.Run); i >= 2 {
+		a.Outer = universeRuns[i-2]
+	}
+	if a.Outer != "" || g.chance(20) {
+		a.Wait = 20 * time.Second
+	}
+	return g.in(a, 0)
+}
+
+// readOrWrite takes the last reference, or ends or downgrades a hold on it.
+func (g *generator) readOrWrite() *gate.Command {
+	name := reference(universeRefs[len(universeRefs)-1])
+	holds := g.model.holdsOn(name)
+	if holds == nil || g.chance(20) {
+		return g.in(&gate.Acquire{Run: g.run(), Wants: []gate.Want{{Name: name, Mode: g.mode()}}}, 10)
+	}
+	h := holds[g.n(len(holds))]
+	release := &gate.Release{Run: h.Run, Gives: []gate.Give{{Name: name, Token: h.Token}}}
+	switch c := g.n(100); {
+	case h.Run == "":
+		return &gate.Command{Op: &gate.Expire{Term: g.model.counters.Term, Delays: []uint64{h.Token}}}
+	case c < 15:
+		return &gate.Command{Op: &gate.Break{Name: name, Token: h.Token, Reason: "stuck"}}
+	case c < 35:
+		return &gate.Command{Op: &gate.Downgrade{Run: h.Run, Name: name, Mode: gate.Shared}}
+	case c < 50:
+		release.Failure = g.word("exit")
+	case c < 65:
+		release.Unfinished = true
+	}
+	return &gate.Command{Session: h.Session, Op: release}
+}
+
 // in puts an operation into a session, most of the time with a number; in
 // loose percent of the cases into none.
 func (g *generator) in(op gate.Op, loose int) *gate.Command {
@@ -162,7 +284,7 @@ func (g *generator) in(op gate.Op, loose int) *gate.Command {
 	if g.chance(loose) {
 		return cmd
 	}
-	cmd.Session = g.session()
+	cmd.Session = g.sessionFor(op)
 	acquire, isAcquire := op.(*gate.Acquire)
 	if release, ok := op.(*gate.Release); ok {
 		release.Close = g.chance(15)
@@ -230,7 +352,7 @@ func (g *generator) acquire() *gate.Command {
 	g.passing(a)
 	if g.chance(20) {
 		// As a waiting request, to join or supersede it.
-		if r, waits := g.model.waiting([]string{a.Run, g.run()}[g.n(2)]); waits {
+		if r, waits := g.request([]string{a.Run, g.run()}[g.n(2)]); waits {
 			a.Wants, a.Limit, a.MinHold, a.Attributes = r.Wants, r.Limit, r.MinHold, r.Attributes
 			a.Extend, a.BuildNumber = r.Extend, 0
 		}
@@ -351,7 +473,7 @@ func (g *generator) selecting(a *gate.Acquire) {
 }
 
 func (g *generator) promote() *gate.Command {
-	r, waits := g.model.waiting(g.run())
+	r, waits := g.request(g.run())
 	op := &gate.Promote{Name: g.ref(), Request: r.Number, Reason: "urgent", Client: gate.Client{Name: g.word("c")}}
 	if waits && g.chance(90) {
 		op.Name = r.Wants[0].Name
@@ -389,7 +511,7 @@ func (g *generator) release() *gate.Command {
 		for range 1 + g.n(2) {
 			op.Gives = append(op.Gives, g.give(held[g.n(len(held))]))
 		}
-	} else if r, waits := g.model.waiting(op.Run); waits && g.chance(50) {
+	} else if r, waits := g.request(op.Run); waits && g.chance(50) {
 		op.Gives = []gate.Give{{Name: r.Wants[g.n(len(r.Wants))].Name}}
 	} else {
 		op.Gives = []gate.Give{{Name: g.ref()}}
@@ -435,7 +557,7 @@ func (g *generator) downgrade() *gate.Command {
 }
 
 func (g *generator) breakHold() *gate.Command {
-	if r, waits := g.model.waiting(g.run()); waits && g.chance(40) {
+	if r, waits := g.request(g.run()); waits && g.chance(40) {
 		name := []gate.Name{r.Wants[0].Name, g.ref()}[g.n(2)]
 		return g.in(&gate.Break{Name: name, Request: r.Number, Reason: "in the way"}, 70)
 	}
@@ -470,7 +592,7 @@ func (g *generator) expire() *gate.Command {
 		case 0:
 			op.Sessions = append(op.Sessions, g.session().Number)
 		case 1, 2:
-			if all := slices.Concat(g.model.requests, g.model.removed); len(all) > 0 {
+			if all := slices.Concat(g.model.listed(), g.model.removed); len(all) > 0 {
 				op.Requests = append(op.Requests, all[g.n(len(all))].Number)
 			}
 		case 3:

@@ -102,16 +102,25 @@ func (p *pair) adopt(cmd *gate.Command, want *gate.Outcome, got gate.Outcome) {
 	for i := range want.EndedRequests {
 		if i < len(got.EndedRequests) {
 			adoptHolders(&want.EndedRequests[i].Result, got.EndedRequests[i].Result)
+			p.model.adoptLateCycle(&want.EndedRequests[i], got.EndedRequests[i].Result.Cycle)
 		}
 	}
 }
 
-// adoptHolders accepts a list that is cut off.
+// adoptLateCycle is adoptCycle for a deferred request that was refused as it entered the queue.
+func (m *model) adoptLateCycle(want *gate.EndedRequest, cycle []string) {
+	if isCycle := m.lateCycles[want.Request]; isCycle != nil && isCycle(cycle) {
+		want.Result.Cycle = cycle
+	}
+}
+
+// adoptHolders accepts a list that is cut off. A duplicate is told of one hold for each name.
 func adoptHolders(want *gate.Result, got gate.Result) {
 	listed := 0
 	for i, c := range got.Conflicts {
 		listed += len(c.Holders)
-		if i >= len(want.Conflicts) || len(c.Holders) == 0 || listed < gate.MaxBlockers {
+		ofOwnRun := len(c.Holders) == 1 && c.Holders[0].Run == got.Run && (got.SameRun || got.Repeated)
+		if i >= len(want.Conflicts) || len(c.Holders) == 0 || listed < gate.MaxBlockers && !ofOwnRun {
 			continue
 		}
 		if !slices.ContainsFunc(c.Holders, func(h gate.Hold) bool {

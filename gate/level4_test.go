@@ -51,12 +51,14 @@ var level4Scenarios = map[string]string{
 		record a -> succeeded=false failures=1`,
 }
 
-func TestLevel4KeepsWhatLevel5Changes(t *testing.T) {
-	for name, steps := range level4Scenarios {
+func TestLevel4KeepsWhatLevel5Changes(t *testing.T) { runAtLevel(t, 4, level4Scenarios) }
+
+func runAtLevel(t *testing.T, level uint32, scenarios map[string]string) {
+	for name, steps := range scenarios {
 		t.Run(name, func(t *testing.T) {
 			s := newScenario()
-			s.table = gate.New()
-			s.table.Apply(&gate.Command{Op: &gate.RaiseLevel{Level: 4}}, 0)
+			s.table, s.client = gate.New(), 0
+			s.table.Apply(&gate.Command{Op: &gate.RaiseLevel{Level: level}}, 0)
 			for line := range strings.Lines("open s -> opened\nopen t -> opened" + steps) {
 				command, want, _ := strings.Cut(strings.TrimSpace(line), " -> ")
 				if got, err := s.stepWithoutModel(command); err != nil || got != want {

@@ -8,28 +8,46 @@ import (
 )
 
 func (m *model) acquire(session gate.SessionID, seq uint64, a *gate.Acquire) gate.Result {
-	limit, fits := m.limitFor(a)
+	limit, fits := m.limitFor(a, m.from)
 	if !fits {
 		return gate.Result{Code: gate.LimitMismatch, Run: a.Run, Limit: limit}
 	}
 	request := m.requestOf(session, a, limit)
+	isDuplicate := m.isDuplicate(request, a)
 	if result, isRemoved := m.tellRemoval(seq, a, request); isRemoved {
 		return result
 	}
+	for _, own := range m.ownDeferred(a) {
+		if a.Wait > 0 && isCopy(request, own) && a.Resume == 0 {
+			return m.join(own, session, seq, a)
+		}
+	}
 	own, waits := m.waiting(a.Run)
-	repeats := waits && a.Wait > 0 && isCopy(request, own)
+	repeats := waits && a.Wait > 0 && isCopy(request, own) && !isDuplicate
 	if result, isOld := m.outdated(request); isOld && !repeats {
 		return result
 	}
 	if a.Resume != 0 {
-		return m.resume(session, seq, a, m.asked(request))
+		return m.resume(session, seq, a, request)
 	}
-	if len(m.pooled(request).Wants) < needs(request) && !repeats {
+	if len(m.pooled(request).Wants) < needs(request) && !repeats && !isDuplicate {
 		return m.noMatch(request)
 	}
-	if missing := m.unheld(m.asked(request)); a.Extend && missing != nil && !(waits && isCopy(request, own)) {
+	isOwnCopy := waits && isCopy(request, own) && !isDuplicate
+	if missing := m.unheld(m.asked(request)); a.Extend && missing != nil && !isOwnCopy {
 		return gate.Result{Code: gate.NotHeld, Run: a.Run, Missing: missing}
 	}
+	if isDuplicate {
+		return m.duplicate(request, seq, a)
+	}
+	return m.grantOrQueue(request, seq, a)
+}
+
+// grantOrQueue is rules 5 and 6 for an acquire that is not a duplicate.
+func (m *model) grantOrQueue(request gate.Request, seq uint64, a *gate.Acquire) gate.Result {
+	session := m.from.session
+	own, waits := m.waiting(a.Run)
+	repeats := waits && a.Wait > 0 && isCopy(request, own)
 	granted, ok := m.obtainable(request, m.requests)
 	if !ok {
 		granted, ok = m.obtainable(request, m.requests[:m.frontOf(min(m.turnOf(request), m.nextTurn(request)))])
@@ -87,6 +105,11 @@ func (m *model) enqueue(request gate.Request) gate.Result {
 	}
 	request.Parked = m.mustPark(request)
 	m.lineUp(request)
+	return m.announce(request)
+}
+
+// announce begins the wait of a request that was just queued or deferred.
+func (m *model) announce(request gate.Request) gate.Result {
 	m.timer(gate.RequestWait, request.Number, request.Wait)
 	for _, w := range request.Wants {
 		m.event(gate.Event{
@@ -207,6 +230,12 @@ func (m *model) grantWaiting(r gate.Request, wants []gate.Want) gate.Result {
 		m.answer(r, result, nil)
 		return result
 	}
+	if from := m.senderOf(r.Session, 0); selects(r) && m.holdsAgainst(only(m.pooled(r), wants), from) != nil {
+		m.leave(r)
+		result := m.sameRun(r, from)
+		m.answer(r, result, nil)
+		return result
+	}
 	others := r
 	others.Wants = slices.DeleteFunc(slices.Clone(r.Wants), func(w gate.Want) bool { return slices.Contains(wants, w) })
 	m.dequeue(others)
@@ -273,6 +302,7 @@ func (m *model) take(r gate.Request, full gate.Want, old gate.Hold, moved bool) 
 			h.Limit, h.Slot = 0, 0
 		}
 		m.carryOver(&h, old, r, moved)
+		m.downgraded[h.Token] = m.downgraded[old.Token]
 		m.removeHold(old)
 		m.remember(old, gate.EndReplaced, nil, "")
 		if strength(old) == full && !moved {
@@ -332,8 +362,7 @@ func (m *model) join(own gate.Request, session gate.SessionID, seq uint64, a *ga
 	if seq != 0 {
 		own.Joins = append(slices.Clone(own.Joins), gate.Join{Session: session.Number, Seq: seq})
 	}
-	i := slices.IndexFunc(m.requests, func(r gate.Request) bool { return r.Number == own.Number })
-	m.requests[i] = own
+	m.update(own)
 	m.restartPrivate(own.Session)
 	return m.queued(own.Number)
 }
@@ -355,11 +384,18 @@ func (m *model) waitingFor(request uint64) int {
 // Names that the run held already when the request was granted, and whose tokens
 // are lower therefore, need only be held still.
 func (m *model) resume(session gate.SessionID, seq uint64, a *gate.Acquire, r gate.Request) gate.Result {
-	limit := r.Limit
-	if own, waits := m.waiting(a.Run); waits && own.Number == a.Resume {
-		return m.join(own, session, seq, a)
+	for _, own := range those(m.listed(), hasNumber(a.Resume)) {
+		if own.Run == a.Run && !m.isElsewhere(own.Session, m.from) {
+			return m.join(own, session, seq, a)
+		}
 	}
-	result := gate.Result{Code: gate.Acquired, Run: a.Run, Limit: limit}
+	if m.isDuplicate(r, a) {
+		result := m.sameRun(r, m.from)
+		result.Withdrawn = true
+		return result
+	}
+	r = m.asked(r)
+	result := gate.Result{Code: gate.Acquired, Run: a.Run, Limit: r.Limit}
 	var granted, highest uint64
 	for _, w := range r.Wants {
 		h, ok := m.held(a.Run, w.Name)
@@ -390,11 +426,10 @@ func (m *model) occupied(r gate.Request, ahead []gate.Request) gate.Result {
 // queued tells where a request waits: its place at that of its names where most
 // wait, the first of those if there are several.
 func (m *model) queued(number uint64) gate.Result {
-	i := slices.IndexFunc(m.requests, func(r gate.Request) bool { return r.Number == number })
-	r := m.requests[i]
+	r := those(m.listed(), hasNumber(number))[0]
 	result := gate.Result{
 		Code: gate.Queued, Run: r.Run, Session: r.Session, Request: number, At: r.At, Wait: r.Wait,
-		Waited: m.since(r.At), Limit: r.Limit,
+		Waited: m.since(r.At), Limit: r.Limit, SameRun: r.Deferred,
 	}
 	for _, w := range r.Wants {
 		queue := m.queue(w.Name)

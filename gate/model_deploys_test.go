@@ -29,7 +29,7 @@ func beats(a, b gate.Request, cameLater bool) (gate.Result, bool) {
 }
 
 func (m *model) byArrival() []gate.Request {
-	return slices.SortedFunc(slices.Values(m.requests), func(a, b gate.Request) int { return int(a.Number - b.Number) })
+	return slices.SortedFunc(slices.Values(m.listed()), func(a, b gate.Request) int { return int(a.Number - b.Number) })
 }
 
 func (m *model) beaten(newest gate.Request) (gate.Result, bool) {

@@ -3,45 +3,52 @@ package gate_test
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"lockd/gate"
 )
 
-// release ends the holds on all of the names or none, and withdraws the run's request
-// if it wants one of them.
+// release ends the holds on all of the names or none, and withdraws the run's requests
+// that want one of them.
 func (m *model) release(session gate.SessionID, op *gate.Release) gate.Result {
-	own, waits := m.waiting(op.Run)
-	withdraw := false
-	var missing []gate.Name
+	own, others := m.withdrawable(op.Run)
+	namesToken := slices.ContainsFunc(op.Gives, func(g gate.Give) bool { return g.Token != 0 })
 	var given []gate.Hold
+	var withdrawn []gate.Request
 	result := gate.Result{Code: gate.Released, Run: op.Run}
+	refusal := gate.Result{Code: gate.NotHeld, Run: op.Run}
 	for _, give := range op.Gives {
 		h, has := m.held(op.Run, give.Name)
-		wanted := waits && slices.ContainsFunc(own.Wants, func(w gate.Want) bool { return w.Name == give.Name })
 		if op.Withdraw {
 			has, give.Token = false, 0
+		} else {
+			m.letGoOf(op.Run, give)
 		}
+		wanting := those(those(own, wantsName(give.Name)), func(r gate.Request) bool {
+			return !namesToken || !r.Deferred || !m.isPrivate(r.Session) || !session.IsZero()
+		})
 		switch {
-		case has && (give.Token == 0 || give.Token == h.Token):
+		case has && m.wouldEnd(give, h.Token, h.Session):
 			given = append(given, h)
-			withdraw = withdraw || wanted
 			result.Grants = append(result.Grants, grantOf(h))
-		case !has && wanted && give.Token == 0:
-			withdraw = true
+		case wanting != nil && give.Token == 0:
 			result.Grants = append(result.Grants, gate.Grant{Name: give.Name})
 		default:
-			missing = append(missing, give.Name)
+			refusal.Missing = append(refusal.Missing, give.Name)
+			isOthers := has || slices.ContainsFunc(others, wantsName(give.Name))
+			refusal.SameRun = refusal.SameRun || isOthers && give.Token == 0
 		}
+		withdrawn = append(withdrawn, wanting...)
 	}
-	if len(missing) > 0 {
-		return gate.Result{Code: gate.NotHeld, Run: op.Run, Missing: missing}
+	if refusal.Missing != nil {
+		return refusal
 	}
 	for i, h := range given {
 		if slices.ContainsFunc(given[:i], func(x gate.Hold) bool { return x.Token == h.Token }) {
 			continue // named twice
 		}
 		m.takeAway(h, session)
-		m.failure = op.Failure
+		m.failure, m.unfinished = op.Failure, op.Unfinished
 		bySession := !session.IsZero() && session == h.Session
 		m.keep = m.keepOf(h, op.Failure, !op.NoKeep, bySession, op.Failure == "" && !op.Unfinished)
 		m.verdict = m.verdictOf(h, op, session)
@@ -51,27 +58,52 @@ func (m *model) release(session gate.SessionID, op *gate.Release) gate.Result {
 		result.Kept = result.Kept || m.keep != nil
 		m.endHold(h, gate.EndReleased, nil)
 	}
-	if withdraw {
-		m.withdraw(own)
+	for _, r := range own {
+		if slices.ContainsFunc(withdrawn, hasNumber(r.Number)) {
+			m.withdraw(r)
+		}
 	}
 	if s := m.session(session); op.Close && s != nil && !m.used(session) {
+		m.letGoAll(session)
 		m.endSession(*s, gate.EndClosed)
 	}
 	return result
 }
 
+// wouldEnd reports whether the release that is being applied may end the hold with that token and session.
+func (m *model) wouldEnd(give gate.Give, token uint64, session gate.SessionID) bool {
+	return give.Token == token || give.Token == 0 && !m.isElsewhere(session, m.from)
+}
+
 // releaseRun gives the holds back in the order of their names.
 func (m *model) releaseRun(run string) gate.Result {
 	result := gate.Result{Code: gate.RunReleased, Run: run}
-	for _, h := range slices.SortedFunc(slices.Values(m.holds), byName) {
-		if h.Run == run {
-			m.takeAway(h, gate.SessionID{})
-			m.endHold(h, gate.EndReleased, nil)
-			result.Count++
+	own, others := m.withdrawable(run)
+	holds := those(slices.SortedFunc(slices.Values(m.holds), byName), func(h gate.Hold) bool { return h.Run == run })
+	var elsewhere []gate.Name
+	for _, h := range those(holds, func(h gate.Hold) bool { return m.isElsewhere(h.Session, m.from) }) {
+		elsewhere = append(elsewhere, h.Name)
+	}
+	for _, r := range others {
+		elsewhere = append(elsewhere, r.Wants[0].Name)
+	}
+	if elsewhere != nil {
+		holds, own = nil, those(own, func(r gate.Request) bool { return r.Deferred })
+		if own == nil {
+			return gate.Result{Code: gate.NotHeld, Run: run, Missing: elsewhere[:1], SameRun: true}
+		}
+	} else {
+		for _, h := range slices.Clone(m.holds) {
+			m.letGoOf(run, gate.Give{Name: h.Name})
 		}
 	}
-	if own, waits := m.waiting(run); waits {
-		m.withdraw(own)
+	for _, h := range holds {
+		m.takeAway(h, gate.SessionID{})
+		m.endHold(h, gate.EndReleased, nil)
+		result.Count++
+	}
+	for _, r := range own {
+		m.withdraw(r)
 	}
 	return result
 }
@@ -96,6 +128,8 @@ func (m *model) downgrade(op *gate.Downgrade) gate.Result {
 		stronger := spanOfHold(h)
 		stronger.Token = 0
 		m.archive(gate.EndReplaced, "", stronger)
+		_, isDamaged := m.damage[h.Name]
+		m.downgraded[h.Token] = isDamaged && m.countsAsWriter(h)
 		h.Mode, h.Scope = mode, scope
 		m.putHold(h)
 		m.event(gate.Event{
@@ -131,6 +165,11 @@ func (m *model) breakHold(op *gate.Break) gate.Result {
 		}
 		m.endHold(h, map[bool]gate.End{false: gate.EndBroken, true: gate.EndReleased}[op.Lift],
 			&gate.Breaker{Reason: op.Reason, Client: op.Client})
+		if h.Stopping != nil {
+			waiting := h
+			waiting.Window = nil
+			m.putHold(waiting)
+		}
 		if h.Run == "" {
 			h.Run = h.Window.Run
 			window := spanOfHold(h)
@@ -193,7 +232,7 @@ func (m *model) endHold(h gate.Hold, end gate.End, by *gate.Breaker) {
 	if h.UntilSuccess && !h.Session.IsZero() && m.verdict != gate.Succeeded {
 		h.Window = nil
 	}
-	m.verdict = 0
+	m.verdict, m.unfinished = 0, false
 	if bad(end) {
 		h.Delay = s.LockDelay
 	}
@@ -201,20 +240,65 @@ func (m *model) endHold(h gate.Hold, end gate.End, by *gate.Breaker) {
 		m.keepOn(h, keep)
 		return
 	}
-	if end == gate.EndBroken || h.HoldFor > 0 {
+	m.block(h, end)
+}
+
+// stopWait is how long a break waits for the holder (rule 33).
+const stopWait = 10 * time.Second
+
+// block is rules 10, 20 and 33 for a hold that has ended. h.Delay is the lock delay of its session.
+func (m *model) block(h gate.Hold, end gate.End) {
+	if h.HoldFor > 0 || !isWriter(h) {
 		h.Window = nil
 	}
-	if (h.Delay > 0 || h.Window != nil) && (h.Mode == gate.Exclusive || h.Limit > 0) {
+	if !isWriter(h) {
+		h.Delay = 0
+	}
+	if end == gate.EndBroken && !h.Session.IsZero() && h.Delay < stopWait {
+		h.Stopping = &gate.Stopping{Run: h.Run, Session: h.Session, Token: h.Token, LockDelay: h.Delay}
+		h.Delay = stopWait
+	}
+	if end == gate.EndBroken && h.Window != nil {
+		m.counters.Token++
+		h.Token = m.counters.Token
+	}
+	if h.Delay > 0 || h.Window != nil {
 		h.Run, h.Session, h.Ended, h.Request, h.Unrepaired = "", gate.SessionID{}, end, 0, nil
 		m.putHold(h)
 		m.timer(gate.LockDelay, h.Token, h.Delay)
 	}
 }
 
+// letGoOf is rule 33 for one name of a release.
+func (m *model) letGoOf(run string, give gate.Give) {
+	for _, h := range m.holdsOn(give.Name) {
+		if s := h.Stopping; s != nil && s.Run == run && m.wouldEnd(give, s.Token, s.Session) {
+			m.letGo(h)
+		}
+	}
+}
+
+func (m *model) letGoAll(session gate.SessionID) {
+	for _, h := range slices.Clone(m.holds) {
+		if h.Stopping != nil && h.Stopping.Session == session {
+			m.letGo(h)
+		}
+	}
+}
+
+func (m *model) letGo(h gate.Hold) {
+	h.Delay, h.Stopping = h.Stopping.LockDelay, nil
+	m.putHold(h)
+	m.timer(gate.LockDelay, h.Token, h.Delay)
+	if h.Delay == 0 && h.Window == nil {
+		m.endHold(h, gate.EndReleased, nil)
+	}
+}
+
 // withdraw ends a request whose names were released.
 func (m *model) withdraw(r gate.Request) {
 	over := m.over(r, m.leave(r))
-	if over.Withdrawn = true; selects(r) {
+	if over.Withdrawn = true; selects(r) && !r.Deferred {
 		over.Conflicts = nil
 	}
 	m.answer(r, over, nil)
@@ -223,6 +307,9 @@ func (m *model) withdraw(r gate.Request) {
 // over is the late answer of a request that was not granted.
 func (m *model) over(r gate.Request, ahead []gate.Request) gate.Result {
 	result := m.occupied(m.asked(r), ahead)
+	if r.Deferred {
+		result = m.sameRun(r, m.senderOf(r.Session, 0))
+	}
 	result.Session, result.Waited = r.Session, m.since(r.At)
 	return result
 }
@@ -235,8 +322,12 @@ func (m *model) leave(r gate.Request) []gate.Request {
 
 // dequeue is leave for a request that may have been granted.
 func (m *model) dequeue(r gate.Request) []gate.Request {
-	ahead := slices.Clone(m.ahead(r))
-	m.requests = slices.DeleteFunc(m.requests, func(x gate.Request) bool { return x.Number == r.Number })
+	var ahead []gate.Request
+	if !r.Deferred {
+		ahead = slices.Clone(m.ahead(r))
+	}
+	m.requests = slices.DeleteFunc(m.requests, hasNumber(r.Number))
+	m.deferred = slices.DeleteFunc(m.deferred, hasNumber(r.Number))
 	for _, w := range r.Wants {
 		m.event(gate.Event{
 			Kind: gate.EventLeft, Name: w.Name, Run: r.Run, Session: r.Session,
@@ -249,8 +340,7 @@ func (m *model) dequeue(r gate.Request) []gate.Request {
 // endSession ends a session with its holds and requests; it returns how many
 // holds. They end in the order in which they were granted.
 func (m *model) endSession(s gate.Session, end gate.End) uint32 {
-	byNumber := func(a, b gate.Request) int { return cmp.Compare(a.Number, b.Number) }
-	for _, r := range slices.SortedFunc(slices.Values(m.requests), byNumber) {
+	for _, r := range m.byArrival() {
 		if r.Session == s.ID {
 			ahead := m.leave(r)
 			m.answer(r, gate.Result{Code: gate.SessionNotFound, Run: r.Run, Session: r.Session, Waited: m.since(r.At)}, ahead)
@@ -288,6 +378,7 @@ func (m *model) expire(op *gate.Expire) gate.Result {
 	for _, number := range op.Sessions {
 		for _, s := range slices.Clone(m.sessions) {
 			if s.ID.Number == number && s.Restart <= op.Seen {
+				m.letGoAll(s.ID)
 				m.endSession(s, gate.EndExpired)
 				result.Count++
 			}
@@ -298,7 +389,7 @@ func (m *model) expire(op *gate.Expire) gate.Result {
 		result.Count += uint32(len(m.endFreezes(gate.EndExpired, isOver)))
 		for _, h := range slices.Clone(m.holds) {
 			if h.HoldFor > 0 && h.Window.Token == token {
-				m.failure = cmp.Or(h.Keep, &gate.Keep{}).Failure
+				m.failure, m.unfinished = cmp.Or(h.Keep, &gate.Keep{}).Failure, true
 				if h.Unrepaired != nil {
 					m.failure, m.keep = h.Unrepaired.Failure, m.keepOf(h, "", false, false, false)
 				}
@@ -309,7 +400,7 @@ func (m *model) expire(op *gate.Expire) gate.Result {
 	}
 	for _, h := range slices.Clone(m.holds) {
 		if h.Delay > 0 && slices.Contains(op.Delays, h.Token) {
-			h.Delay = 0
+			h.Delay, h.Stopping = 0, nil
 			result.Count++
 		}
 		if h.Window != nil && slices.Contains(op.Windows, h.Window.Token) {
@@ -323,12 +414,12 @@ func (m *model) expire(op *gate.Expire) gate.Result {
 	m.settle()
 	for _, number := range op.Requests {
 		m.removed = slices.DeleteFunc(m.removed, func(r gate.Request) bool { return r.Number == number })
-		for _, r := range slices.Clone(m.requests) {
+		for _, r := range m.listed() {
 			if r.Number != number {
 				continue
 			}
 			result.Count++
-			if m.grantIfItCan(r) {
+			if !r.Deferred && m.grantIfItCan(r) {
 				continue
 			}
 			ahead := m.leave(r)

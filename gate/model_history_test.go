@@ -9,9 +9,16 @@ import (
 // bad says whether an ending is one that the next holder is told of.
 func bad(end gate.End) bool { return end == gate.EndExpired || end == gate.EndBroken }
 
-// lastEnding is how the last holder of a name ended: a hold that was replaced
+func isWriter(h gate.Hold) bool { return h.Mode == gate.Exclusive || h.Limit > 0 }
+
+func (m *model) countsAsWriter(h gate.Hold) bool { return isWriter(h) || m.downgraded[h.Token] }
+
+// lastEnding is the ending that the next holder of a name is told of (rule 34). A hold that was replaced
 // by another of the same run went on.
 func (m *model) lastEnding(name gate.Name) (last gate.Ending, known bool) {
+	if e, isDamaged := m.damage[name]; isDamaged {
+		return e, true
+	}
 	for _, e := range m.endings[name] {
 		if e.End != gate.EndReplaced {
 			last, known = e, true
@@ -30,6 +37,14 @@ func (m *model) remember(h gate.Hold, end gate.End, by *gate.Breaker, failure st
 		Hold: &h, End: end, Order: m.counters.Ending, EndedAt: m.now, By: by, Failure: failure,
 	})
 	m.endings[h.Name] = all
+	switch {
+	case bad(end) || failure != "":
+		if m.countsAsWriter(h) {
+			m.damage[h.Name] = all[len(all)-1]
+		}
+	case end == gate.EndReleased && !m.unfinished && m.countsAsWriter(h):
+		delete(m.damage, h.Name)
+	}
 	last, _ := m.lastEnding(h.Name)
 	kept := []gate.Ending{}
 	for i, e := range all {

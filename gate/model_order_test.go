@@ -99,6 +99,9 @@ func (m *model) reduced(requests []gate.Request, countsKeys bool) (gone, stuck [
 // of its turn, itself among them, or else the cycle that it would close.
 func (m *model) placed(r gate.Request) (front []gate.Request, cycle []string) {
 	front, back := m.reach(r, m.requests[m.frontOf(r.Place.Turn):], true)
+	if cycle := m.nestedCycle(r); cycle != nil {
+		return nil, cycle
+	}
 	if front = append(front, r); back == nil {
 		return front, nil
 	}
@@ -107,6 +110,61 @@ func (m *model) placed(r gate.Request) (front []gate.Request, cycle []string) {
 		_, cycle = m.reach(r, stuck, false)
 	}
 	return append(gone, stuck...), cycle
+}
+
+// keptWaiting lists the runs that cannot finish before r is granted: its own, and those around it, unless
+// a hold of one of those is in its way (rule 28).
+func (m *model) keptWaiting(r gate.Request) []string {
+	lacking := m.lacking(m.asked(r))
+	holds := m.holdsInTheWay(r, lacking)
+	for _, w := range lacking {
+		if w.Name.Kind == gate.Reference && m.isFull(r, w, m.holds) {
+			holds = append(holds, m.holdsOn(w.Name)...)
+		}
+	}
+	for _, h := range holds {
+		if r.Nesting.Runs.Has(h.Run) {
+			return []string{r.Run}
+		}
+	}
+	return family(r)
+}
+
+// nestedCycle is rule 6 with outer runs that wait for their nested runs. It returns the cycle that r would close.
+func (m *model) nestedCycle(r gate.Request) []string {
+	stuck := append(those(m.requests, func(x gate.Request) bool { return x.Run != r.Run }), r)
+	if !slices.ContainsFunc(stuck, func(x gate.Request) bool { return x.Nesting.Runs != "" }) {
+		return nil
+	}
+	stays := func(h gate.Hold) bool {
+		return slices.ContainsFunc(stuck, func(x gate.Request) bool { return slices.Contains(m.keptWaiting(x), h.Run) })
+	}
+	for before := -1; before != len(stuck); {
+		before = len(stuck)
+		stuck = those(stuck, func(x gate.Request) bool {
+			return !m.couldGo(x, func(h gate.Hold) bool {
+				return !(isSemaphore(x.Wants, x.Limit) && h.Mode == gate.Shared) && stays(h)
+			})
+		})
+	}
+	if !slices.ContainsFunc(stuck, func(x gate.Request) bool { return x.Run == r.Run }) {
+		return nil
+	}
+	ways := map[string][]string{r.Run: {r.Run}}
+	for next := []gate.Request{r}; len(next) > 0; next = next[1:] {
+		for _, run := range m.awaited(next[0]) {
+			for _, x := range those(stuck, func(x gate.Request) bool { return slices.Contains(m.keptWaiting(x), run) }) {
+				way := slices.Compact(append(slices.Clone(ways[next[0].Run]), run, x.Run))
+				if x.Run == r.Run {
+					return way
+				}
+				if ways[x.Run] == nil {
+					ways[x.Run], next = way, append(next, x)
+				}
+			}
+		}
+	}
+	return nil
 }
 
 // cycle is rule 6 for an acquire that would have to wait.
@@ -142,16 +200,24 @@ func (m *model) lineUpAgain(old, r gate.Request) bool {
 }
 
 // isCycle says whether the runs are a cycle that the refused request would
-// close: each run waits for a hold of the next, and the last for one of its own.
+// close: each run waits for a hold of the next, or is around it.
 func (m *model) isCycle(cycle []string, r gate.Request) bool {
 	if len(cycle) < 3 || cycle[0] != r.Run || cycle[len(cycle)-1] != r.Run {
 		return false
 	}
-	for _, run := range cycle[1:] {
-		if len(r.Wants) == 0 || !slices.Contains(m.awaited(r), run) {
+	requestOf := func(run string) gate.Request {
+		if own, _ := m.waiting(run); run != r.Run {
+			return own
+		}
+		return r
+	}
+	for i, run := range cycle[1:] {
+		from, to := requestOf(cycle[i]), requestOf(run)
+		waitsForHold := from.Wants != nil && slices.Contains(m.awaited(from), run)
+		waitsForNested := to.Wants != nil && slices.Contains(m.keptWaiting(to)[1:], cycle[i])
+		if !waitsForHold && !waitsForNested {
 			return false
 		}
-		r, _ = m.waiting(run)
 	}
 	return true
 }

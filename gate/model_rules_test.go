@@ -113,17 +113,17 @@ func (m *model) freeSlot(name gate.Name) (slot uint32) {
 }
 
 // limitFor is the limit that an acquire asks for, or that of the run's hold. fits is false if it asks for less.
-func (m *model) limitFor(a *gate.Acquire) (limit uint32, fits bool) {
+func (m *model) limitFor(a *gate.Acquire, from sender) (limit uint32, fits bool) {
 	if a.Wants[0].Name.Kind != gate.Key {
 		for _, w := range m.pooled(gate.Request{Run: a.Run, Wants: a.Wants, Attributes: a.Attributes}).Wants {
 			h, holds := m.held(a.Run, w.Name)
-			if holds && a.Limit > 0 && h.Mode == gate.Shared && (h.Limit == 0 || a.Limit < h.Limit) {
+			if holds && !m.belongsElsewhere(h, from) && a.Limit > 0 && h.Mode == gate.Shared && (h.Limit == 0 || a.Limit < h.Limit) {
 				return h.Limit, false
 			}
 		}
 		return a.Limit, true
 	}
-	if h, holds := m.held(a.Run, a.Wants[0].Name); holds {
+	if h, holds := m.held(a.Run, a.Wants[0].Name); holds && !m.belongsElsewhere(h, from) {
 		return h.Limit, a.Limit == 0 || a.Limit >= h.Limit
 	}
 	return max(a.Limit, 1), true
@@ -141,13 +141,7 @@ func (m *model) limitOf(name gate.Name) (limit uint32) {
 
 // queue lists the requests that wait at the very name, in order.
 func (m *model) queue(name gate.Name) []gate.Request {
-	var found []gate.Request
-	for _, r := range m.requests {
-		if slices.ContainsFunc(r.Wants, func(w gate.Want) bool { return w.Name == name }) {
-			found = append(found, r)
-		}
-	}
-	return found
+	return those(m.listed(), wantsName(name))
 }
 
 // conflicts says, name by name, who is in the way of an acquire.

@@ -113,7 +113,7 @@ func (m *model) allSpans() []gate.Span {
 	for _, h := range those(m.holds, func(h gate.Hold) bool { return h.Run != "" }) {
 		all = append(all, spanOfHold(h))
 	}
-	for _, r := range m.requests {
+	for _, r := range m.listed() {
 		all = append(all, spansOfRequest(r)...)
 	}
 	for _, f := range m.freezes {

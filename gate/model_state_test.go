@@ -59,6 +59,9 @@ func shownMode(w gate.Want, limit uint32) gate.Mode {
 
 // blockedBy lists the runs in the way of a request, sorted: holders, and those ahead.
 func (m *model) blockedBy(r gate.Request) []string {
+	if r.Deferred {
+		return []string{r.Run}
+	}
 	var runs []string
 	lacking := slices.DeleteFunc(m.lacking(r), func(w gate.Want) bool {
 		return m.freezesAgainst(r, m.full(r.Run, w, r.Limit)) != nil
@@ -88,7 +91,7 @@ func (m *model) locks(kind gate.Kind, prefix string) []gate.Name {
 	for _, h := range m.holds {
 		add(h.Name)
 	}
-	for _, r := range m.requests {
+	for _, r := range m.listed() {
 		for _, w := range r.Wants {
 			add(w.Name)
 		}
@@ -117,7 +120,7 @@ func (m *model) hangingOn(id gate.SessionID) (holds, requests int) {
 			holds++
 		}
 	}
-	for _, r := range m.requests {
+	for _, r := range m.listed() {
 		if r.Session == id {
 			requests++
 		}
@@ -126,7 +129,7 @@ func (m *model) hangingOn(id gate.SessionID) (holds, requests int) {
 }
 
 func (m *model) size() gate.Size {
-	size := gate.Size{Holds: len(m.holds), Requests: len(m.requests), Sessions: len(m.sessions)}
+	size := gate.Size{Holds: len(m.holds), Requests: len(m.listed()), Sessions: len(m.sessions)}
 	for _, list := range m.endings {
 		size.Endings += len(list)
 	}
@@ -153,7 +156,7 @@ func (m *model) timers() []gate.Timer {
 	for _, s := range m.sessions {
 		timers = append(timers, gate.Timer{Kind: gate.SessionTTL, ID: s.ID.Number, After: s.TTL, Restart: s.Restart})
 	}
-	for _, r := range slices.Concat(m.requests, m.removed) {
+	for _, r := range slices.Concat(m.listed(), m.removed) {
 		timers = append(timers, gate.Timer{Kind: gate.RequestWait, ID: r.Number, After: r.Wait})
 	}
 	for _, h := range m.holds {
@@ -188,7 +191,7 @@ func (m *model) state() string {
 	for _, h := range m.holds {
 		w.hold(h)
 	}
-	for _, r := range m.requests {
+	for _, r := range m.listed() {
 		w.request(r)
 	}
 	for _, r := range m.removed {
@@ -259,8 +262,8 @@ func (w *lines) counters(c gate.Counters) {
 }
 
 func (w *lines) session(s gate.Session) {
-	w.add("session %v ttl=%v delay=%v private=%t lost=%d at=%d client=%v",
-		s.ID, s.TTL, s.LockDelay, s.Private, s.Lost, s.At, clientOf(s.Client))
+	w.add("session %v ttl=%v delay=%v private=%t lost=%d at=%d client=%v id=%d",
+		s.ID, s.TTL, s.LockDelay, s.Private, s.Lost, s.At, clientOf(s.Client), s.ClientID)
 }
 
 func (w *lines) hold(h gate.Hold) { w.add("%s", holdLine(h)) }
@@ -268,7 +271,8 @@ func (w *lines) hold(h gate.Hold) { w.add("%s", holdLine(h)) }
 func holdLine(h gate.Hold) string {
 	return fmt.Sprintf("hold %v %q %v %v run=%s session=%v token=%d at=%d reason=%q client=%v limit=%d request=%d ended=%v delay=%v slot=%d window=%v %+v keep=%v unrepaired=%v",
 		h.Name.Kind, h.Name.Text, h.Mode, h.Scope, h.Run, h.Session, h.Token, h.At, h.Reason, clientOf(h.Client),
-		h.Limit, h.Request, h.Ended, h.Delay, h.Slot, h.Window, h.Attributes, h.Keep, h.Unrepaired)
+		h.Limit, h.Request, h.Ended, h.Delay, h.Slot, h.Window, h.Attributes, h.Keep, h.Unrepaired) +
+		fmt.Sprintf(" stopping=%v", h.Stopping)
 }
 
 func (w *lines) request(r gate.Request) { w.add("%s", requestLine(r)) }
@@ -276,7 +280,7 @@ func (w *lines) request(r gate.Request) { w.add("%s", requestLine(r)) }
 func requestLine(r gate.Request) string {
 	return fmt.Sprintf("request %d run=%s session=%v wants=%v limit=%d wait=%v at=%d reason=%q client=%v %+v parked=%t promoted=%v %q",
 		r.Number, r.Run, r.Session, wantsText(r.Wants), r.Limit, r.Wait, r.At, r.Reason, clientOf(r.Client), r.Attributes, r.Parked,
-		r.PromotedBy, r.Nesting)
+		r.PromotedBy, r.Nesting) + fmt.Sprintf(" deferred=%t", r.Deferred)
 }
 
 func (w *lines) reply(session, seq, request uint64, result *gate.Result) {
@@ -338,6 +342,7 @@ func resultLine(r gate.Result) string {
 	parts.add("wait=%v waited=%v ttl=%v delay=%v count=%d cycle=%v missing=%v repeated=%t by=%s",
 		r.Wait, r.Waited, r.TTL, r.LockDelay, r.Count, r.Cycle, r.Missing, r.Repeated, r.SupersededBy)
 	parts.add("removed=%t reason=%q kept=%t values=%q freezes=%+v", r.Removed, r.Reason, r.Kept, r.Values, r.Freezes)
+	parts.add("same_run=%t", r.SameRun)
 	for _, g := range r.Grants {
 		parts.add("granted %v %q %v %v token=%d slot=%d", g.Name.Kind, g.Name.Text, g.Mode, g.Scope, g.Token, g.Slot)
 		parts.add("limit=%d %+v until=%d labels=%q", g.Limit, g.Attributes, g.EndsAt, g.Labels)

@@ -50,8 +50,8 @@ func (m *model) promote(op *gate.Promote) gate.Result {
 	r.PromotedBy = &gate.Breaker{Reason: op.Reason, Client: op.Client}
 	switch {
 	case old.First || old.PromotedBy != nil:
-	case old.Place.Turn < ordinaryTurns:
-		m.requests[len(m.ahead(old))] = r
+	case old.Place.Turn < ordinaryTurns || old.Deferred:
+		m.update(r)
 	default:
 		if r.Place.Turn = m.takeTurn(r); !m.lineUpAgain(old, r) {
 			m.counters.Number = numbers

@@ -18,6 +18,7 @@ type model struct {
 	counters gate.Counters
 	holds    []gate.Hold                 // in token order
 	requests []gate.Request              // in queue order
+	deferred []gate.Request              // in number order
 	sessions []gate.Session              // in number order
 	removed  []gate.Request              // whose callers are still to be told
 	replies  map[uint64]*replies         // by session
@@ -28,15 +29,24 @@ type model struct {
 	tracks    map[gate.Name]gate.TrackRecord
 	builds    map[gate.Name]uint64
 	spans     []gate.Span
+	// damage is the bad ending of a writer, until another writer has finished (rule 34).
+	damage map[gate.Name]gate.Ending
+	// downgraded are the tokens of holds that were writers while their name had damage.
+	downgraded map[uint64]bool
+	// lateCycles has isCycle as it was when the deferred request with that number was refused as a deadlock.
+	lateCycles map[uint64]func([]string) bool
 
 	// Of the command being applied:
-	now gate.Wall
-	out gate.Outcome
+	now  gate.Wall
+	from sender
+	out  gate.Outcome
 	// Of the hold that is about to end: the session that has lost it, its failure, and what is kept of it.
 	loser   gate.Session
 	failure string
 	keep    *gate.Keep
 	verdict gate.Verdict
+	// unfinished says that it ends as released, but does not finish (rule 34).
+	unfinished bool
 }
 
 // replies is what one session remembers for rule 12.
@@ -58,12 +68,15 @@ func newModel() *model {
 	return &model{
 		replies: map[uint64]*replies{}, endings: map[gate.Name][]gate.Ending{}, resources: map[string]gate.Labels{},
 		tracks: map[gate.Name]gate.TrackRecord{}, builds: map[gate.Name]uint64{},
+		damage: map[gate.Name]gate.Ending{}, downgraded: map[uint64]bool{},
+		lateCycles: map[uint64]func([]string) bool{},
 	}
 }
 
 // Apply does what gate.Table's Apply promises.
 func (m *model) Apply(cmd *gate.Command, now gate.Wall) gate.Outcome {
 	m.now, m.out = now, gate.Outcome{}
+	m.from = m.senderOf(cmd.Session, cmd.ClientID)
 	result := m.once(cmd)
 	m.settle()
 	m.out.Result = result
@@ -120,8 +133,10 @@ func (m *model) repeat(k *kept, cmd *gate.Command) gate.Result {
 	result.Conflicts, result.Cycle = nil, nil
 	result.Repeated = result.Code == gate.Occupied || result.Code == gate.Deadlock
 	if a, ok := cmd.Op.(*gate.Acquire); ok {
-		limit, fits := m.limitFor(a)
+		limit, fits := m.limitFor(a, m.from)
 		switch r := m.asked(m.requestOf(cmd.Session, a, limit)); {
+		case fits && result.Code == gate.Occupied && m.isDuplicate(m.requestOf(cmd.Session, a, limit), a):
+			result.Conflicts = m.sameRun(m.requestOf(cmd.Session, a, limit), m.from).Conflicts
 		case fits && result.Code == gate.Occupied:
 			result.Conflicts = m.conflicts(r, m.requests)
 		case fits && result.Code == gate.Deadlock:
@@ -216,13 +231,14 @@ func (m *model) perform(cmd *gate.Command) gate.Result {
 	case *gate.SetResource:
 		return m.setResource(op)
 	case *gate.OpenSession:
-		s := m.open(gate.Session{TTL: op.TTL, LockDelay: op.LockDelay, Client: &op.Client}, op.Nonce)
+		s := m.open(gate.Session{TTL: op.TTL, LockDelay: op.LockDelay, Client: &op.Client, ClientID: cmd.ClientID}, op.Nonce)
 		return gate.Result{Code: gate.SessionOpened, Session: s.ID, At: s.At, TTL: s.TTL, LockDelay: s.LockDelay}
 	case *gate.CloseSession:
 		s := m.session(cmd.Session)
 		if s == nil {
 			return gate.Result{Code: gate.SessionNotFound}
 		}
+		m.letGoAll(cmd.Session)
 		return gate.Result{Code: gate.SessionClosed, Session: cmd.Session, Count: m.endSession(*s, gate.EndClosed)}
 	case *gate.ReleaseRun:
 		return m.releaseRun(op.Run)
@@ -240,6 +256,9 @@ func (m *model) perform(cmd *gate.Command) gate.Result {
 // grantable, and ends private sessions that have nothing left.
 func (m *model) settle() {
 	for {
+		if slices.ContainsFunc(slices.Clone(m.deferred), m.admitIfItCan) {
+			continue
+		}
 		m.closeEmptyPrivate()
 		for i, r := range m.requests {
 			m.requests[i].Parked = m.mustPark(r)
@@ -268,7 +287,7 @@ func (m *model) closeEmptyPrivate() {
 
 func (m *model) used(id gate.SessionID) bool {
 	return slices.ContainsFunc(m.holds, func(h gate.Hold) bool { return h.Session == id }) ||
-		slices.ContainsFunc(m.requests, func(r gate.Request) bool { return r.Session == id })
+		slices.ContainsFunc(m.listed(), func(r gate.Request) bool { return r.Session == id })
 }
 
 // answer hands out the late result of a request that ended, and fixes it for
@@ -324,7 +343,9 @@ func (m *model) openReserved(cmd *gate.Command) bool {
 		m.counters.Fence = n
 		return false
 	}
-	m.open(gate.Session{ID: cmd.Session, TTL: a.Open.TTL, LockDelay: a.Open.LockDelay, Client: &a.Open.Client}, 0)
+	m.open(gate.Session{
+		ID: cmd.Session, TTL: a.Open.TTL, LockDelay: a.Open.LockDelay, Client: &a.Open.Client, ClientID: cmd.ClientID,
+	}, 0)
 	return true
 }
 

@@ -60,7 +60,7 @@ func TestPoolsAndLimitsLeaveNoDeadlock(t *testing.T) {
 		for range len(universeRuns) {
 			for _, run := range universeRuns {
 				if holds, request := h.pair.model.run(run); request == nil && len(holds) > 0 {
-					apply(&gate.Command{Op: &gate.ReleaseRun{Run: run}})
+					apply(&gate.Command{Session: h.pair.model.sessions[0].ID, Op: &gate.ReleaseRun{Run: run}})
 				}
 			}
 		}
@@ -124,14 +124,14 @@ func parkManyRequests(t *testing.T, level uint32) {
 		apply(session, &gate.Acquire{Run: fmt.Sprint("w", i), Wants: pool, Wait: time.Minute, Attributes: gate.Attributes{Any: 2}})
 	}
 	finish(0, 0)
-	apply(gate.SessionID{}, &gate.ReleaseRun{Run: "job"})
+	apply(session, &gate.ReleaseRun{Run: "job"})
 	finish(0, waiters)
 	if got := apply(session, &gate.Acquire{Run: "single", Wants: pool[2:]}).Result.Code; got != gate.Acquired {
 		t.Errorf("the free name is kept from others: %v", got)
 	}
 	apply(gate.SessionID{}, &gate.ReleaseRun{Run: "broken"})
 	finish(waiters, 0)
-	ended := apply(gate.SessionID{}, &gate.ReleaseRun{Run: "single"}).EndedRequests
+	ended := apply(session, &gate.ReleaseRun{Run: "single"}).EndedRequests
 	if len(ended) != 1 || ended[0].Result.Run != "w0" {
 		t.Errorf("the first waiter has lost its place: %+v", ended)
 	}
@@ -187,7 +187,7 @@ func poolAmongReaders(t *testing.T, level uint32) {
 		x.ask(fmt.Sprint("reader", i), 0, "a:shared")
 	}
 	x.ask("late", 0, "b:shared")
-	x.Apply(&gate.Command{Op: &gate.ReleaseRun{Run: "writer"}}, 1)
+	x.Apply(&gate.Command{Session: x.session, Op: &gate.ReleaseRun{Run: "writer"}}, 1)
 	for range 10 {
 		x.Apply(&gate.Command{Op: &gate.Expire{}}, 1)
 	}

@@ -273,7 +273,8 @@ func TestTheQueueNeverDeadlocks(t *testing.T) {
 				holds, request := h.pair.model.run(run)
 				for _, hold := range holds {
 					if request == nil || avoids(*request, *hold) {
-						cmd := &gate.Command{Op: &gate.ReleaseRun{Run: run}}
+						give := gate.Give{Name: hold.Name, Token: hold.Token}
+						cmd := &gate.Command{Op: &gate.Release{Run: run, Gives: []gate.Give{give}}}
 						if request != nil { // its pool waits for the repair
 							cmd.Op = &gate.Break{Name: hold.Name, Token: hold.Token, Lift: true}
 						}

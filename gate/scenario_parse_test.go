@@ -49,10 +49,13 @@ func (s *scenario) parse(words []string) (*parsed, error) {
 	for _, field := range []struct {
 		option string
 		to     *uint64
-	}{{"seq", &p.cmd.Seq}, {"acked", &p.cmd.Acked}} {
+	}{{"seq", &p.cmd.Seq}, {"acked", &p.cmd.Acked}, {"client", (*uint64)(&p.cmd.ClientID)}} {
 		if *field.to, err = p.number(field.option); err != nil {
 			return nil, err
 		}
+	}
+	if _, ok := p.options["client"]; !ok && (p.cmd.Session.IsZero() || p.options["open"] != "") {
+		p.cmd.ClientID = s.client
 	}
 	if done, ok := p.options["done"]; ok {
 		p.cmd.Done, err = numbers(strings.Split(done, ","))

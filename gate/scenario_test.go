@@ -37,6 +37,9 @@ import (
 //	show NAME                              check NAME@TOKEN
 //	history NAME                           record NAME
 //
+// Each command may have client=N, which stands for the header Lockd-Client-Id, or client=0 for none. By default, one
+// client sends all commands: those that open a session or name none have client=1.
+//
 // NAME is a reference, with ":shared" and ":tree" behind it unless it is meant
 // exclusive and for the node alone, or key=KEY. A token stands behind "@". A
 // waiting request is meant by "#" and its number or its run, a lock delay by
@@ -50,6 +53,8 @@ import (
 type scenario struct {
 	*pair
 	sessions map[string]gate.SessionID
+	// client is the default for client=N.
+	client gate.ClientID
 }
 
 var errScenario = errors.New("bad scenario")
@@ -106,7 +111,7 @@ func runFile(t *testing.T, file string) {
 }
 
 func newScenario() *scenario {
-	return &scenario{pair: newPair(nil, nil), sessions: map[string]gate.SessionID{}}
+	return &scenario{pair: newPair(nil, nil), sessions: map[string]gate.SessionID{}, client: 1}
 }
 
 // step runs one step on the table and the model, and writes what came of it.
@@ -147,7 +152,7 @@ func (s *scenario) mention(cmd *gate.Command) {
 
 func (s *scenario) outcomeText(cmd *gate.Command, out gate.Outcome) string {
 	text := resultText(out.Result)
-	if out.Result.Code == gate.Queued {
+	if out.Result.Code == gate.Queued && !out.Result.SameRun {
 		if r, waits := s.model.waiting(out.Result.Run); waits {
 			text += " blocked_by=" + strings.Join(s.model.blockedBy(r), ",")
 		}
@@ -231,6 +236,9 @@ func (s *scenario) lockSeen(lock gate.Lock) string {
 		if x.Request.Parked {
 			part += " (parked)"
 		}
+		if x.Request.Deferred {
+			part += " (deferred)"
+		}
 		if len(x.BlockedBy) > 0 {
 			part += " for " + strings.Join(runsOf(x.BlockedBy), ",")
 		}
@@ -258,6 +266,9 @@ func (s *scenario) holdSeen(h gate.Hold) string {
 	}
 	if !h.Session.IsZero() {
 		text += " in " + s.sessionWord(h.Session)
+	}
+	if h.Stopping != nil {
+		text += " until " + h.Stopping.Run + " lets go"
 	}
 	if h.IsKept() {
 		text += fmt.Sprintf(" (kept for %v)", h.HoldFor)

@@ -82,8 +82,9 @@ func TestATryBesideItsRunsWaitingTakeoverCountsAsGrowth(t *testing.T) {
 	l := atLevel(t, MaxLevel)
 	l.Apply(&Command{Op: take("r", 0, "a")}, 1)
 	l.apply(freezeOf("a", "f"), FreezeSet)
+	l.session = l.Apply(&Command{ClientID: 1, Op: &OpenSession{TTL: MaxTTL}}, 1).Result.Session
 	l.apply(take("r", MaxWait, "a", "b"), Queued)
-	try := &Command{Op: take("r", 0, "a", "b")}
+	try := &Command{ClientID: 1, Op: take("r", 0, "a", "b")}
 	grows := l.Snapshot().Grows(try)
 	if code := l.Apply(try, 1).Result.Code; code != Acquired || !grows {
 		t.Errorf("code %d, and counted as growth: %t", code, grows)

@@ -20,6 +20,8 @@ func commandText(cmd *gate.Command) string {
 		for _, give := range op.Gives {
 			w.add("%s", nameWord(give.Name)+tokenWord(give.Token))
 		}
+		w.some("withdraw", op.Withdraw)
+		w.some("close", op.Close)
 		w.some("failure", op.Failure)
 		w.some("no_keep", op.NoKeep)
 		w.some("unfinished", op.Unfinished)
@@ -66,6 +68,7 @@ func commandText(cmd *gate.Command) string {
 	if !cmd.Session.IsZero() {
 		w.add("session=s%d", cmd.Session.Number)
 	}
+	w.some("client", cmd.ClientID)
 	w.some("seq", cmd.Seq)
 	w.some("acked", cmd.Acked)
 	if len(cmd.Done) > 0 {
@@ -207,6 +210,9 @@ func resultText(r gate.Result) string {
 		w.add("limit=%d", r.Limit)
 	case gate.SessionClosed, gate.RunReleased, gate.Expired, gate.Done:
 		w.add("%d", r.Count)
+	}
+	if r.SameRun {
+		w.add("same_run")
 	}
 	return strings.Join(w, " ")
 }
