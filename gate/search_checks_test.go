@@ -13,7 +13,11 @@ import (
 
 const findingLostLock = "exclusion: a job has lost its lock unawares"
 
-func (w *world) report(finding string) { w.found.add(finding, w.path) }
+func (w *world) report(finding string) {
+	if !w.isPruned {
+		w.found.add(finding, w.path)
+	}
+}
 
 func textIf(applies bool, text string) string {
 	if applies {
@@ -40,6 +44,7 @@ func (w *world) checkState() {
 			w.checkExclusion(&w.jobs[i], n)
 		}
 	}
+	w.checkStoppingHolds()
 	w.checkFences()
 	w.checkFailuresAreKept()
 	w.checkTrackRecords()
@@ -57,6 +62,13 @@ func (w *world) checkGrant(j *job, grant gate.Grant, isReentrant bool) {
 	if isNew && !isReentrant {
 		w.checkPassedFailures(j, want)
 	}
+	w.checkOtherClients(j, want)
+	if startsWork && !w.worksUnder(j.run, want) {
+		w.checkBrokenNames(beliefIn(grant))
+	}
+	if isNew && !isReentrant {
+		w.checkToldOfDamage(j, grant)
+	}
 	isRetry := !j.isPerson() && w.failed[j.run][n]
 	if isRetry && grant.Failed == nil && grant.Previous == nil {
 		w.report("kept: the retry is not told" + textIf(grant.Mode == gate.Shared, " (shared)"))
@@ -68,6 +80,12 @@ func (w *world) checkStart(j *job, result gate.Result) {
 	isNewGrant := result.Code == gate.Acquired && !result.Reentrant
 	if isNewGrant || result.Code == gate.Queued {
 		w.checkLatest(j, isNewGrant)
+	}
+	if result.SameRun {
+		w.checkIsDuplicate(j)
+	}
+	if result.Code == gate.Deadlock {
+		w.checkIsCycle(j)
 	}
 }
 
@@ -89,6 +107,9 @@ func (w *world) checkExclusion(j *job, n nameIndex) {
 	for _, other := range w.jobs {
 		if other.run == j.run {
 			continue
+		}
+		if other.stopping[n].token != 0 && other.beliefs[n].token == 0 {
+			holders++
 		}
 		for _, theirs := range other.held {
 			if theirs.Name == mine.Name {

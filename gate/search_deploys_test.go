@@ -43,13 +43,17 @@ func (w *world) checkSuperseded(j *job, result gate.Result) {
 		}
 		return
 	}
-	for i := range w.jobs {
+	for i := range slices.Backward(w.jobs) { // of a run's jobs, the newest has won
 		winner := &w.jobs[i]
 		isAlive := winner.isWaiting() || winner.isHolding() || winner.isPerson() || winner.has(optBare)
 		if winner == j || winner.run.id() != result.SupersededBy || !isAlive {
 			continue
 		}
 		mayWin := j.has(optLatest) && winner.has(optLatest) && !j.isSafeFrom(winner) && !winner.hasLowerBuildThan(j)
+		if j.isGuardedFrom(winner) && !winner.isHotfix() {
+			w.report("duplicate: it supersedes the request of another client" +
+				textIf(!anyClash(w.claims(winner), w.claims(j)), " (they overlap without a clash)"))
+		}
 		if mayWin || winner.run == j.run {
 			return
 		}

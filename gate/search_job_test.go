@@ -14,11 +14,15 @@ const (
 	nameP nameIndex = iota
 	nameA
 	nameB
+	nameKey
 	nameCount
+
+	referenceCount = nameKey
 )
 
 var searchNames = [nameCount]gate.Name{
 	{Kind: gate.Reference, Text: "p"}, {Kind: gate.Reference, Text: "p/a"}, {Kind: gate.Reference, Text: "p/b"},
+	{Kind: gate.Key, Text: "k"},
 }
 
 func indexOfName(n gate.Name) nameIndex { return nameIndex(slices.Index(searchNames[:], n)) }
@@ -61,7 +65,7 @@ const searchLimit = 2
 
 func coveredNames(want gate.Want) nameSet {
 	if want.Scope == gate.Tree && want.Name == searchNames[nameP] {
-		return 1<<nameCount - 1
+		return 1<<referenceCount - 1
 	}
 	return 1 << indexOfName(want.Name)
 }
@@ -96,11 +100,11 @@ func (f jobForm) wants() []gate.Want {
 	}
 	switch {
 	case f.has(optPair):
-		return slices.Delete(all, int(f.name), int(f.name)+1)
+		return slices.Delete(all[:referenceCount], int(f.name), int(f.name)+1)
 	case f.has(optAnyTwo):
-		return all
+		return all[:referenceCount]
 	case f.has(optBoth | optAny | optSelect):
-		return all[nameA:]
+		return all[nameA:referenceCount]
 	case f.name == nameP && !f.has(optNode):
 		all[nameP].Scope = gate.Tree
 	}
@@ -132,12 +136,15 @@ type job struct {
 	around  runSet
 	through nameSet
 	session gate.SessionID
+	seq     uint64
 	// request is zero unless the job waits.
 	request uint64
 	// hasJoined says that an earlier job of its run has made that request.
 	hasJoined bool
 	// beliefs stays empty for a person, who does no work under the hold.
 	beliefs beliefs
+	// stopping holds the grants that were broken, until the job lets go or the timer fires (rule 33).
+	stopping beliefs
 }
 
 // A belief is a grant on which a job relies, or zero.
@@ -151,27 +158,40 @@ type beliefs [nameCount]belief
 
 func beliefIn(g gate.Grant) belief {
 	want := gate.Want{Name: g.Name, Mode: g.Mode, Scope: g.Scope}
-	return belief{Want: want, token: g.Token, limit: g.Limit, slot: g.Slot}
+	b := belief{Want: want, token: g.Token, limit: g.Limit, slot: g.Slot}
+	if g.Name.Kind == gate.Key && g.Mode == gate.Shared {
+		b.limit = searchLimit
+	}
+	return b
+}
+
+func beliefInHold(h *gate.Hold) belief {
+	return beliefIn(gate.Grant{Name: h.Name, Mode: h.Mode, Scope: h.Scope, Token: h.Token, Limit: h.Limit, Slot: h.Slot})
+}
+
+func (b belief) isWriter() bool { return b.Mode == gate.Exclusive || b.limit > 0 }
+
+// excludes reports whether two runs must not have b and other at the same time.
+func (b belief) excludes(other belief) bool {
+	isSameSlot := b.Name == other.Name && b.limit > 0 && other.limit > 0 && b.slot == other.slot
+	return isSameSlot || wantsClash(b.Want, other.Want)
 }
 
 // held yields the job's beliefs that are not zero.
-func (j *job) held(yield func(nameIndex, belief) bool) {
+func (j *job) held(yield func(nameIndex, belief) bool) { j.beliefs.all(yield) }
+
+func (list *beliefs) all(yield func(nameIndex, belief) bool) {
 	for n := range nameCount {
-		if j.beliefs[n].token != 0 && !yield(n, j.beliefs[n]) {
+		if list[n].token != 0 && !yield(n, list[n]) {
 			return
 		}
 	}
 }
 
-func (j *job) isWaiting() bool { return j.request != 0 }
-func (j *job) isHolding() bool { return j.beliefs != beliefs{} }
-
-func (j *job) command() *gate.Command {
-	if j.opensSession() {
-		return &gate.Command{Op: j.acquire(), Session: j.session, Seq: 1}
-	}
-	return &gate.Command{Op: j.acquire()}
-}
+func (j *job) isWaiting() bool  { return j.request != 0 }
+func (j *job) isHolding() bool  { return j.beliefs != beliefs{} }
+func (j *job) isStopping() bool { return j.stopping != beliefs{} }
+func (j *job) isAlive() bool    { return j.isWaiting() || j.isHolding() || j.isStopping() }
 
 // acquire uses an hour for every duration. The length does not matter, because only a move fires a timer.
 func (j *job) acquire() *gate.Acquire {
@@ -191,6 +211,9 @@ func (j *job) acquire() *gate.Acquire {
 	}
 	if j.has(optLimit) {
 		op.Limit = searchLimit
+	}
+	if j.name == nameKey {
+		op.Wants[0].Mode = gate.Exclusive // the limit decides
 	}
 	if j.has(optMinHold | optUntilSuccess) {
 		op.MinHold = time.Hour

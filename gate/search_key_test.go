@@ -47,15 +47,22 @@ func packBools(values ...bool) (packed uint64) {
 	return packed
 }
 
-// key returns the state's key. If isSymmetric is set, swapping p/a and p/b does not change it.
-func (w *world) key(isSymmetric bool) stateKey {
+// key returns the state's key. If the scope is symmetric, swapping p/a and p/b does not change it.
+func (w *world) key(s *searchScope) stateKey {
 	holds := w.holds()
 	queue := slices.SortedFunc(w.table.Peek().AllRequests(), gate.QueueOrder)
-	key := w.keyUnder(renaming{0, 1, 2}, holds, queue)
-	if !isSymmetric {
+	keyUnder := func(rename renaming) stateKey {
+		key := w.keyUnder(rename, holds, queue)
+		if s.has(withCrash) {
+			key.whole += w.keyOfDamage(rename)
+		}
 		return key
 	}
-	swapped := w.keyUnder(renaming{0, 2, 1}, holds, queue)
+	key := keyUnder(renaming{0, 1, 2, 3})
+	if !s.isSymmetric() {
+		return key
+	}
+	swapped := keyUnder(renaming{0, 2, 1, 3})
 	return stateKey{whole: max(key.whole, swapped.whole), table: max(key.table, swapped.table)}
 }
 
@@ -69,6 +76,9 @@ func (w *world) keyUnder(rename renaming, holds []*gate.Hold, queue []*gate.Requ
 	for n, build := range w.builds {
 		key.whole += mixWords(rename[n], build)
 		key.table += mixWords(rename[n], build)
+	}
+	for n := range w.minHolds.all {
+		key.whole += mixWords(rename[n])
 	}
 	for _, h := range holds {
 		run, n := indexOfRun(h.Run), indexOfName(h.Name)
@@ -103,6 +113,14 @@ func (w *world) keyUnder(rename renaming, holds []*gate.Hold, queue []*gate.Requ
 	return key
 }
 
+func (w *world) keyOfDamage(rename renaming) (hash uint64) {
+	for n, d := range w.damage {
+		isReported := w.table.ReportsPrevious(searchNames[n])
+		hash += mixWords(rename[n], packBools(d.exists, d.exists && d.wasVisited, d.downgraded != 0, isReported))
+	}
+	return hash
+}
+
 func keyOfHold(h *gate.Hold, rename renaming) uint64 {
 	var passed nameSet
 	for ref := range h.AllThrough {
@@ -110,7 +128,7 @@ func keyOfHold(h *gate.Hold, rename renaming) uint64 {
 	}
 	traits := packBools(
 		h.Outer != "", h.Session.IsZero(), h.Delay > 0, h.Window != nil, h.HoldFor > 0, h.First && h.HoldFor > 0,
-		h.KeepOnFailure > 0, h.UntilSuccess, h.Unrepaired != nil,
+		h.KeepOnFailure > 0, h.UntilSuccess, h.Unrepaired != nil, h.Stopping != nil,
 		h.Keep != nil, h.Keep != nil && h.Keep.Failure != "", h.Keep != nil && h.Keep.For > 0,
 	)
 	user := slices.Index(searchUsers[:], h.User)
@@ -122,12 +140,12 @@ func keyOfRequest(queue []*gate.Request, position int) uint64 {
 	request := queue[position]
 	priority := uint64(request.Place.Turn >> 60) // the lower bits count arrivals
 	sharesTurn := position > 0 && request.Place.Turn == queue[position-1].Place.Turn
-	traits := packBools(sharesTurn, request.Parked, request.Persistent)
+	traits := packBools(sharesTurn, request.Parked, request.Persistent, request.Deferred)
 	return mixWords(uint64(position), priority, traits, uint64(len(request.Nesting.Runs)))
 }
 
 func (w *world) keyOfJob(j *job, rename renaming) uint64 {
-	var awaited, held nameSet
+	var awaited, held, stopping nameSet
 	relevant := j.options
 	if !j.isWaiting() {
 		relevant &^= spentOptions
@@ -137,6 +155,10 @@ func (w *world) keyOfJob(j *job, rename renaming) uint64 {
 	for n := range j.held {
 		held.add(n)
 	}
+	for n := range j.stopping.all {
+		stopping.add(n)
+	}
 	user := uint64(w.users[j.run])
-	return mixWords(user, rename.set(awaited), uint64(relevant), rename.set(j.through), rename.set(held))
+	return mixWords(user, rename.set(awaited), uint64(relevant), rename.set(j.through), rename.set(held),
+		rename.set(stopping))
 }

@@ -17,21 +17,32 @@ const (
 	moveStartAndFail moveKind = "start and fail"
 
 	// These act on a job.
-	moveSucceed    moveKind = "succeed"
-	moveFail       moveKind = "fail"
-	moveFailNoKeep moveKind = "fail with no_keep"
-	moveCancel     moveKind = "cancel"
-	moveCrash      moveKind = "expire the session"
-	moveClose      moveKind = "close the session"
-	movePromote    moveKind = "promote"
+	moveSucceed         moveKind = "succeed"
+	moveFail            moveKind = "fail"
+	moveFailNoKeep      moveKind = "fail with no_keep"
+	moveCancel          moveKind = "cancel"
+	moveCrash           moveKind = "expire the session"
+	moveClose           moveKind = "close the session"
+	movePromote         moveKind = "promote"
+	movePoll            moveKind = "poll"
+	moveRepeat          moveKind = "repeat in the same session"
+	moveWithdraw        moveKind = "release without a token"
+	moveWithdrawOutside moveKind = "release without a token and a session"
+	moveReleaseRun      moveKind = "release the run"
+	moveStranger        moveKind = "let another client clean up"
 
 	// These act on a hold.
-	moveLift       moveKind = "lift"
-	moveBreak      moveKind = "break"
-	moveExpireHold moveKind = "expire hold_for"
-	moveReopen     moveKind = "expire the lock delay or window"
-	moveDowngrade  moveKind = "downgrade to shared"
-	moveNarrow     moveKind = "downgrade to node"
+	moveLift           moveKind = "lift"
+	moveBreak          moveKind = "break"
+	moveExpireHold     moveKind = "expire hold_for"
+	moveReopen         moveKind = "expire the lock delay or window"
+	moveExpireDelay    moveKind = "expire only the lock delay"
+	moveExpireWindow   moveKind = "expire only the window"
+	moveUnblock        moveKind = "break the blocked name"
+	moveBreakAgain     moveKind = "repeat the break"
+	moveReleaseByToken moveKind = "release from outside with the token"
+	moveDowngrade      moveKind = "downgrade to shared"
+	moveNarrow         moveKind = "downgrade to node"
 
 	// These act on a name.
 	moveFreeze     moveKind = "freeze"
@@ -98,19 +109,25 @@ func (w *world) moves(s *searchScope) []move {
 
 func (w *world) holdMoves(s *searchScope) (list []move) {
 	for i, h := range w.holds() {
-		if h.Run == "" {
-			list = append(list, moveOnHold(moveReopen, i, h))
-			continue
-		}
 		offer := func(kind moveKind, isPossible bool) {
 			if isPossible {
 				list = append(list, moveOnHold(kind, i, h))
 			}
 		}
+		if h.Run == "" {
+			hasTwoTimers := h.Stopping != nil && h.Window != nil
+			offer(moveReopen, true)
+			offer(moveExpireDelay, hasTwoTimers)
+			offer(moveExpireWindow, hasTwoTimers)
+			offer(moveUnblock, s.has(withBreak))
+			offer(moveBreakAgain, h.Name == w.lastBreak.Name)
+			continue
+		}
 		offer(moveLift, h.Session.IsZero())
 		offer(moveExpireHold, h.HoldFor > 0)
-		offer(moveBreak, s.has(withBreak) && !h.Session.IsZero())
-		offer(moveDowngrade, s.has(withDowngrade) && h.Mode == gate.Exclusive)
+		offer(moveBreak, s.has(withBreak))
+		offer(moveReleaseByToken, s.has(withCleanUp) && !h.Session.IsZero())
+		offer(moveDowngrade, s.has(withDowngrade) && h.Mode == gate.Exclusive && h.Name.Kind != gate.Key)
 		offer(moveNarrow, s.has(withDowngrade) && h.Scope == gate.Tree)
 	}
 	return list
@@ -118,24 +135,32 @@ func (w *world) holdMoves(s *searchScope) (list []move) {
 
 func (w *world) jobMoves(s *searchScope) (list []move) {
 	// Without these options, every outcome of a job leaves the same holds behind.
-	outcomeMatters := s.has(optKeep | optUntilSuccess | optExtend | optDelay)
+	outcomeMatters := s.has(optKeep | optUntilSuccess | optExtend | optDelay | withCrash)
 	for i, j := range w.jobs {
 		offer := func(kind moveKind, isPossible bool) {
 			if isPossible {
 				list = append(list, moveOnJob(kind, i, &j))
 			}
 		}
+		offer(moveStranger, s.has(withCleanUp) && !j.session.IsZero())
+		offer(moveReleaseRun, s.has(withCleanUp) && !j.session.IsZero())
+		offer(moveRepeat, s.has(withRepeat) && j.opensSession() && (j.isWaiting() || j.hasAllItAskedFor()))
 		if j.isWaiting() {
 			offer(moveClose, true)
+			offer(moveCrash, s.has(withCrash))
+			offer(movePoll, s.has(withRepeat))
+			offer(moveWithdraw, s.has(withCleanUp))
+			offer(moveWithdrawOutside, s.has(withCleanUp))
 			offer(movePromote, s.has(withPromote))
 			continue
 		}
 		offer(moveSucceed, true)
-		offer(moveFail, outcomeMatters)
-		offer(moveFailNoKeep, outcomeMatters)
-		offer(moveCancel, outcomeMatters)
-		offer(moveCrash, outcomeMatters && j.isLeased())
-		offer(moveClose, outcomeMatters && j.isLeased())
+		offer(moveFail, outcomeMatters && j.isHolding())
+		offer(moveFailNoKeep, outcomeMatters && j.isHolding())
+		offer(moveCancel, outcomeMatters && j.isHolding())
+		_, hasSession := w.table.Peek().Session(j.session) // a private one ends with a break of its last hold
+		offer(moveCrash, (outcomeMatters || j.isStopping()) && hasSession)
+		offer(moveClose, (outcomeMatters || j.isStopping()) && hasSession)
 	}
 	return list
 }
@@ -169,7 +194,7 @@ func (w *world) runUsage() (u runUsage) {
 	for _, j := range w.jobs {
 		u.active.add(j.run)
 		u.taken |= j.around
-		if j.isLeased() && !j.isWaiting() {
+		if j.isLeased() && j.isHolding() {
 			u.working.add(j.run)
 		}
 	}
@@ -218,7 +243,9 @@ func (w *world) startsLike(m move, s *searchScope, usage runUsage) (list []move)
 	overlapsOuterLock := func(want gate.Want) bool { return coveredNames(want)&locked != 0 }
 	for _, form := range s.forms {
 		switch {
-		case slices.ContainsFunc(form.wants(), overlapsOuterLock), // lockctl refuses that
+		case slices.ContainsFunc(form.wants(), overlapsOuterLock) && !s.has(withInner), // lockctl refuses that
+			form.has(optOther) && !usage.active.contains(m.run),
+			form.has(optReuse) && w.reusableSession(m.run, form).IsZero(),
 			form.has(optExtend) && !usage.holding.contains(m.run),
 			!form.has(optExtend) && usage.active.contains(m.run) && !s.has(withSameRun):
 			continue

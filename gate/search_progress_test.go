@@ -13,7 +13,9 @@ import (
 func (w *world) checkWaiters() {
 	holds := w.holds()
 	for _, j := range w.jobs {
-		if j.isWaiting() && w.isGrantable(&j, holds, w.jobs) {
+		if w.isDeferred(&j) {
+			w.checkDeferred(&j)
+		} else if j.isWaiting() && w.isGrantable(&j, holds, w.jobs) {
 			w.report("progress: a job waits, and nothing conflicts" + cmp.Or(w.movedNote(), w.askedAgainNote()))
 		}
 	}
@@ -77,7 +79,7 @@ func (w *world) mustPass(j *job, h *gate.Hold, want gate.Want) bool {
 
 // requestBlocks reports whether the rival's request may keep j from want. A frozen one may not (rule 27).
 func (w *world) requestBlocks(rival, j *job, want gate.Want) bool {
-	if !rival.isWaiting() || rival.run == j.run {
+	if !w.isQueued(rival) || rival.run == j.run {
 		return false
 	}
 	isFrozen := func(theirs gate.Want) bool {
@@ -96,16 +98,79 @@ func (w *world) requestBlocks(rival, j *job, want gate.Want) bool {
 	})
 }
 
+// holdersInTheWay returns the other runs whose holds may keep the job from want.
+func (w *world) holdersInTheWay(j *job, want gate.Want) (runs runSet) {
+	want = atLeastAsStrong(want, w.holdOf(j.run, indexOfName(want.Name)))
+	for _, h := range w.holds() {
+		competesForSlot := h.Name == want.Name && (h.Limit > 0 || j.has(optLimit))
+		if h.Run != "" && h.Run != j.run.id() && (competesForSlot || wantsClash(heldWant(h), want)) {
+			runs.add(indexOfRun(h.Run))
+		}
+	}
+	return runs
+}
+
+// waitsForOuterRun reports whether the job cannot be granted before a run around it has finished (rule 28).
+func (w *world) waitsForOuterRun(j *job) bool {
+	if j.around == 0 {
+		return false
+	}
+	outerHolds := slices.DeleteFunc(w.holds(), func(h *gate.Hold) bool { return !j.around.contains(indexOfRun(h.Run)) })
+	free := 0
+	for _, want := range j.wants() {
+		if !w.holdsBlock(outerHolds, j, atLeastAsStrong(want, w.holdOf(j.run, indexOfName(want.Name)))) {
+			free++
+		}
+	}
+	return free < j.namesNeeded()
+}
+
+// checkIsCycle runs for a job that is refused as a deadlock. It counts every hold that might be in the way.
+func (w *world) checkIsCycle(refused *job) {
+	var waitsFor [maxSearchRuns]runSet
+	for i := range w.jobs {
+		j := &w.jobs[i]
+		if j != refused && !w.isQueued(j) {
+			continue
+		}
+		for _, want := range j.wants() {
+			waitsFor[j.run] |= w.holdersInTheWay(j, want)
+		}
+		for outer := range maxSearchRuns {
+			if j.around.contains(outer) && !w.waitsForOuterRun(j) {
+				waitsFor[outer].add(j.run)
+			}
+		}
+	}
+	reached := waitsFor[refused.run]
+	for range maxSearchRuns {
+		for run := range maxSearchRuns {
+			if reached.contains(run) {
+				reached |= waitsFor[run]
+			}
+		}
+	}
+	if !reached.contains(refused.run) {
+		w.report("progress: a deadlock is reported without a cycle" + textIf(refused.around != 0, " (nested)"))
+	}
+}
+
 // firstToFinish returns the position of a job whose run does not wait and has no job inside it, or -1.
-func firstToFinish(jobs []job) int {
+// A deferred request holds up only its own client.
+func (w *world) firstToFinish(jobs []job) int {
 	var busy runSet
 	for _, j := range jobs {
-		busy |= j.around
-		if j.isWaiting() {
+		if !j.isWaiting() || !w.waitsForOuterRun(&j) {
+			busy |= j.around
+		}
+		if w.isQueued(&j) {
 			busy.add(j.run)
 		}
 	}
-	return slices.IndexFunc(jobs, func(j job) bool { return !busy.contains(j.run) })
+	return slices.IndexFunc(jobs, func(j job) bool {
+		isHeldUp := slices.ContainsFunc(jobs, func(other job) bool { return other.isWaiting() && other.isSameClient(&j) })
+		return !busy.contains(j.run) && !j.isWaiting() && !isHeldUp
+	})
 }
 
 // drain lets each job finish that can, and removes freezes and persistent holds. A job that still
@@ -113,8 +178,14 @@ func firstToFinish(jobs []job) int {
 func (w *world) drain() (isDeadlocked bool) {
 	path := w.path
 	liftedFromWaiter := false
+	findingOfDuplicate := ""
 	for !w.isPruned && slices.ContainsFunc(w.jobs, func(j job) bool { return j.isWaiting() }) {
 		m, exists := w.nextDrainMove()
+		if i := slices.IndexFunc(w.jobs, func(j job) bool { return w.isDeferred(&j) }); !exists && i >= 0 {
+			// If the others can finish without it, the duplicate is the cause.
+			findingOfDuplicate = "duplicate: it waits for ever" + w.stuckDuplicateNote(&w.jobs[i])
+			m, exists = moveOnJob(moveClose, i, &w.jobs[i]), true
+		}
 		if !exists {
 			w.found.add(w.deadlockFinding(liftedFromWaiter), path)
 			return true
@@ -124,11 +195,14 @@ func (w *world) drain() (isDeadlocked bool) {
 		}
 		w.do(m)
 	}
-	return false
+	if findingOfDuplicate != "" {
+		w.found.add(findingOfDuplicate, path)
+	}
+	return findingOfDuplicate != ""
 }
 
 func (w *world) nextDrainMove() (m move, exists bool) {
-	if i := firstToFinish(w.jobs); i >= 0 {
+	if i := w.firstToFinish(w.jobs); i >= 0 {
 		return moveOnJob(moveSucceed, i, &w.jobs[i]), true
 	}
 	if n := slices.Index(w.frozen[:], true); n >= 0 {
@@ -146,7 +220,7 @@ func (w *world) nextDrainMove() (m move, exists bool) {
 }
 
 func (w *world) deadlockFinding(liftedFromWaiter bool) string {
-	note := w.askedAgainNote()
+	note := cmp.Or(w.askedAgainNote(), w.unawaitedNote())
 	if note == "" && slices.ContainsFunc(w.jobs, func(j job) bool { return j.around != 0 }) {
 		note = " (nested" + textIf(liftedFromWaiter, ", after a waiting run's hold was lifted") + ")"
 	}
@@ -159,10 +233,32 @@ func (w *world) deadlockFinding(liftedFromWaiter bool) string {
 	return "progress: a cycle of holds is not refused" + note
 }
 
+// unawaitedNote names the cases in which an outer run waits for a request, and rule 28 does not count that.
+func (w *world) unawaitedNote() string {
+	for _, j := range w.jobs {
+		if !w.isQueued(&j) {
+			continue
+		}
+		isNestedElsewhere := func(other job) bool { return other.run == j.run && other.around&^j.around != 0 }
+		if slices.ContainsFunc(w.jobs, isNestedElsewhere) {
+			return " (a nested run asks without naming its outer run)"
+		}
+		isNestedSince := func(outer job) bool { return j.around.contains(outer.run) && outer.around&^j.around != 0 }
+		if slices.ContainsFunc(w.jobs, isNestedSince) {
+			return " (an outer run has become nested since)"
+		}
+		meetsOuterRun := func(want gate.Want) bool { return w.holdersInTheWay(&j, want)&j.around != 0 }
+		if slices.ContainsFunc(j.wants(), meetsOuterRun) && !w.waitsForOuterRun(&j) {
+			return " (an outer run holds a part of the pool or a slot)"
+		}
+	}
+	return ""
+}
+
 func (w *world) couldFinishWithoutQueue() bool {
 	jobs, holds := slices.Clone(w.jobs), w.holds()
 	for len(jobs) > 0 {
-		if i := firstToFinish(jobs); i >= 0 {
+		if i := w.firstToFinish(jobs); i >= 0 {
 			holds = slices.DeleteFunc(holds, func(h *gate.Hold) bool { return h.Run == jobs[i].run.id() })
 			jobs = slices.Delete(jobs, i, i+1)
 			continue

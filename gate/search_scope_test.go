@@ -39,6 +39,10 @@ const (
 	optBuild1
 	optBuild2
 	optBuild3
+	optReuse // in the session of a job that the run's client has already
+	// A job comes from its run's first client, unless it has one of these. They do not count as options of the acquire.
+	optOther // from a second client
+	optAnon  // without a client id
 
 	// These allow more moves.
 	withNested
@@ -48,9 +52,15 @@ const (
 	withPromote
 	withSameRun // a run id is used again while its job runs
 	withCI      // a second user, without break permission
+	withKey     // a key, as a further name
+	withCleanUp // releases without a fencing token, and from outside the session
+	withRepeat  // polls, and repeats in the same session
+	withCrash   // every way to end a job, and what the next holder is told of it
+	withInner   // a nested run asks for what a run around it holds
 
 	// These narrow the search, so that it gets deeper.
 	onlyTwoNames // no job names p/b alone
+	onlyOneName  // no job names p or p/b alone, nor p/a if there is a key
 	onlyTries
 	onlyOneQueued
 
@@ -58,6 +68,7 @@ const (
 	allOptions     = onlyTwoNames - 1
 	poolOptions    = optAny | optAnyTwo | optSelect
 	buildOptions   = optBuild1 | optBuild2 | optBuild3
+	clientOptions  = optOther | optAnon
 	nameOptions    = optNode | optPair | optBoth | poolOptions
 )
 
@@ -70,11 +81,13 @@ var optionsByWord = map[string]options{
 	"delay": optDelay, "ttl": optTTL, "try": optTry,
 	"hold": optHold, "for": optFor, "extend": optExtend, "bare": optBare,
 	"build1": optBuild1, "build2": optBuild2, "build3": optBuild3,
+	"reuse": optReuse, "other": optOther, "anon": optAnon,
 
 	"nested": withNested, "freeze": withFreeze, "downgrade": withDowngrade, "break": withBreak,
-	"promote": withPromote, "same": withSameRun, "ci": withCI,
+	"promote": withPromote, "same": withSameRun, "ci": withCI, "key": withKey,
+	"cleanup": withCleanUp, "repeat": withRepeat, "crash": withCrash, "inner": withInner,
 
-	"two": onlyTwoNames, "noqueue": onlyTries, "onequeued": onlyOneQueued,
+	"two": onlyTwoNames, "one": onlyOneName, "noqueue": onlyTries, "onequeued": onlyOneQueued,
 
 	"all": allOptions,
 }
@@ -85,8 +98,8 @@ var exclusiveOptions = []options{
 	nameOptions,
 	buildOptions,
 	optMinHold | optUntilSuccess,
-	optHold | optFor | optBare | optTTL | optDelay,
-	optHold | optExtend | optBare | optTTL | optDelay,
+	optHold | optFor | optBare | optTTL | optDelay | optReuse,
+	optHold | optExtend | optBare | optTTL | optDelay | optReuse,
 }
 
 // has reports whether o contains at least one of the wanted options.
@@ -140,13 +153,15 @@ func parseSearchScope(line string, level uint32) (*searchScope, error) {
 		}
 		s.options |= optionsByWord[word]
 	}
-	for _, chosen := range (s.options & acquireOptions).subsets(optionsPerAcquire) {
+	for _, chosen := range (s.options & acquireOptions &^ clientOptions).subsets(optionsPerAcquire) {
 		if s.has(onlyTries) {
 			chosen |= optTry
 		}
-		for name := range nameCount {
-			if form := (jobForm{options: chosen, name: name}); s.offers(form) {
-				s.forms = append(s.forms, form)
+		for _, client := range (s.options & clientOptions).subsets(1) {
+			for name := range nameCount {
+				if form := (jobForm{options: chosen | client, name: name}); s.offers(form) {
+					s.forms = append(s.forms, form)
+				}
 			}
 		}
 	}
@@ -160,15 +175,17 @@ func (s *searchScope) offers(f jobForm) bool {
 	case slices.ContainsFunc(exclusiveOptions, contradicts),
 		f.isPerson() && f.has(optKeep),
 		f.name == nameB && s.has(onlyTwoNames),
+		f.name != nameKey && s.has(onlyOneName) && (f.name != nameA || s.has(withKey)),
+		f.name == nameKey && (!s.has(withKey) || f.has(optShared|optPair|optThrough|optThroughOwn)),
 		f.name != nameP && f.has(optNode),
 		f.name != nameA && f.has(poolOptions|optBoth), // these ignore the name
 		f.name == nameP && f.has(optThroughOwn) && s.has(optThrough):
 		return false
 	}
-	sample := job{jobForm: f, outer: noRun, session: gate.SessionID{Number: 1, Nonce: 1}}
-	cmd := sample.command()
+	sample := job{jobForm: f, outer: noRun, seq: 1, session: gate.SessionID{Number: 1, Nonce: 1}}
+	cmd := new(world).acquireOf(&sample)
 	return cmd.Validate() == nil && cmd.Level() <= s.level
 }
 
 // isSymmetric reports whether the scope offers the same moves for p/a and p/b.
-func (s *searchScope) isSymmetric() bool { return !s.has(withFreeze | onlyTwoNames) }
+func (s *searchScope) isSymmetric() bool { return !s.has(withFreeze | onlyTwoNames | onlyOneName) }

@@ -13,7 +13,7 @@ import (
 )
 
 // The search tries, breadth first, every sequence of moves that a few jobs and people can make on
-// three names. It has no model of the table, because a model can share the table's mistakes. It
+// four names. It has no model of the table, because a model can share the table's mistakes. It
 // records what each caller was told, and checks the promises of the manual against that.
 //
 // To add
@@ -196,7 +196,7 @@ func (s *search) expand(path movePath) (next []movePath) {
 		if w.isPruned || queueIsTooLong {
 			continue
 		}
-		key := w.key(s.scope.isSymmetric())
+		key := w.key(s.scope)
 		if s.seen[key.whole] {
 			continue
 		}

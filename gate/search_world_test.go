@@ -12,6 +12,7 @@ import (
 // the callers. Prefer arrays for new fields, because fork then copies them.
 type world struct {
 	table *gate.Table
+	level uint32
 	now   gate.Wall
 	path  movePath
 	// found is shared by all worlds of a scope.
@@ -28,20 +29,25 @@ type world struct {
 	records [nameCount]gate.TrackRecord
 	// builds holds the highest build number that a job was granted since the last reset.
 	builds [nameCount]uint64
+	// minHolds holds what broken jobs have left blocked, with the tokens of their windows (rule 20).
+	minHolds beliefs
+	// lastBreak is the hold that was broken last, or zero.
+	lastBreak belief
+	damage    [nameCount]damage
 
 	// askedAgain is set from when a waiting run starts another job until the queue is empty.
 	askedAgain bool
 	// hasChangedThrough is set once a job has taken a hold from a job of its run that passed other names.
 	hasChangedThrough bool
-	// isPruned is set when two commands share a session. The search cannot follow their beliefs then.
+	// isPruned is set when the search cannot follow the jobs' beliefs, as when two commands share a session.
 	isPruned bool
 }
 
 func newWorld(level uint32, found findings) *world {
-	w := &world{table: gate.New(), now: 1000, found: found}
+	w := &world{table: gate.New(), level: level, now: 1000, found: found}
 	w.table.Apply(&gate.Command{Op: &gate.RaiseLevel{Level: level}}, 1)
 	w.table.SetPolicy(breakers{searchUsers[userOps]: searchNames[nameP].Text}, 1)
-	for _, name := range searchNames {
+	for _, name := range searchNames[:referenceCount] {
 		w.operate(&gate.SetResource{Resource: gate.Resource{Name: name}})
 	}
 	return w
@@ -76,8 +82,20 @@ func (w *world) do(m move) {
 		w.operate(&gate.Promote{Name: name, Request: w.jobs[m.target].request, Reason: "r"})
 	case moveLift, moveBreak, moveExpireHold:
 		w.removeHold(m)
-	case moveReopen:
-		w.reopen(w.holds()[m.target])
+	case moveReopen, moveExpireDelay, moveExpireWindow:
+		w.reopen(w.holds()[m.target], m.kind)
+	case moveUnblock:
+		w.unblock(w.holds()[m.target])
+	case moveBreakAgain:
+		w.operate(&gate.Break{Name: w.lastBreak.Name, Token: w.lastBreak.token})
+	case movePoll, moveRepeat:
+		w.repeat(&w.jobs[m.target], m.kind)
+	case moveWithdraw, moveWithdrawOutside, moveReleaseRun:
+		w.cleanUp(&w.jobs[m.target], m.kind)
+	case moveStranger:
+		w.cleanUpAsStranger(&w.jobs[m.target])
+	case moveReleaseByToken:
+		w.releaseByToken(w.holds()[m.target])
 	case moveDowngrade, moveNarrow:
 		w.downgrade(m)
 	case moveFreeze:
@@ -92,7 +110,7 @@ func (w *world) do(m move) {
 	default:
 		panic("the search cannot make the move " + m.kind)
 	}
-	w.jobs = slices.DeleteFunc(w.jobs, func(j job) bool { return !j.isWaiting() && !j.isHolding() })
+	w.jobs = slices.DeleteFunc(w.jobs, func(j job) bool { return !j.isAlive() })
 	w.askedAgain = w.askedAgain && w.table.Peek().Size().Requests > 0
 	if !w.isPruned {
 		w.checkState()
@@ -110,8 +128,10 @@ func (w *world) send(user userIndex, session gate.SessionID, op gate.Op) gate.Re
 // apply sends a command and delivers all responses. asker is the job whose acquire it is, or nil.
 func (w *world) apply(cmd *gate.Command, asker *job) gate.Result {
 	out := w.table.Apply(cmd, w.now)
+	var told []*job
 	if asker != nil {
 		w.deliver(asker, out.Result)
+		told = append(told, asker)
 	}
 	for _, ended := range out.EndedRequests {
 		for i := range w.jobs {
@@ -119,12 +139,16 @@ func (w *world) apply(cmd *gate.Command, asker *job) gate.Result {
 			if j.request != ended.Request {
 				continue
 			}
-			if asker != nil && asker.run == j.run && isSameGrant(ended.Result, out.Result) {
+			if asker != nil && asker.run == j.run && !j.isGuardedFrom(asker) && isSameGrant(ended.Result, out.Result) {
 				j.request = 0 // its repeat got the grant
 			} else {
 				w.deliver(j, ended.Result)
+				told = append(told, j)
 			}
 		}
+	}
+	for _, j := range told {
+		w.dropMovedBeliefs(j)
 	}
 	if tasks := slices.Collect(w.table.Peek().AllTasks()); len(tasks) > 0 {
 		w.expire(&gate.Expire{}) // another entry lets the table finish its tasks
@@ -163,12 +187,11 @@ func (w *world) deliver(j *job, result gate.Result) {
 			w.believe(j, beliefIn(grant))
 		}
 		w.checkLease(j, atOnce)
-		w.dropMovedBeliefs(j)
 	}
 }
 
 // believe records a grant. A leased job fences its run's earlier job, and any other job only
-// strengthens the hold under it (rule 3).
+// strengthens the hold under it (rule 3). Neither may happen to the job of another client (rule 32).
 func (w *world) believe(j *job, b belief) {
 	n := indexOfName(b.Name)
 	if !j.isPerson() {
@@ -176,7 +199,7 @@ func (w *world) believe(j *job, b belief) {
 	}
 	for i := range w.jobs {
 		earlier := &w.jobs[i]
-		if earlier == j || earlier.run != j.run || earlier.beliefs[n].token == 0 {
+		if earlier == j || earlier.run != j.run || earlier.beliefs[n].token == 0 || earlier.isGuardedFrom(j) {
 			continue
 		}
 		if j.isLeased() {
@@ -200,24 +223,29 @@ func (w *world) dropMovedBeliefs(j *job) {
 
 func (w *world) start(m move) *job {
 	w.users[m.run] = m.user
-	if slices.ContainsFunc(w.jobs, func(j job) bool { return j.run == m.run && j.isWaiting() }) {
+	hadAskedAgain := w.askedAgain
+	if slices.ContainsFunc(w.jobs, func(j job) bool { return j.run == m.run && w.isQueued(&j) }) {
 		w.askedAgain = true
 	}
 	w.jobs = append(w.jobs, job{jobForm: m.jobForm, run: m.run, outer: m.outer, through: m.namedThrough()})
 	j := &w.jobs[len(w.jobs)-1]
+	j.seq = uint64(len(w.path))
 	w.inherit(j)
-	if j.opensSession() {
+	if j.has(optReuse) {
+		j.session = w.reusableSession(m.run, m.jobForm)
+	} else if j.opensSession() {
 		open := &gate.OpenSession{TTL: time.Hour, Nonce: 5}
 		if j.has(optDelay) {
 			open.LockDelay = time.Second
 		}
-		j.session = w.send(m.user, gate.SessionID{}, open).Session
+		j.session = w.apply(w.commandFrom(m.run, sender{id: j.clientID()}, open), nil).Session
 	}
-	cmd := j.command()
-	cmd.Caller.User = searchUsers[m.user]
-	result := w.apply(cmd, j)
+	result := w.apply(w.acquireOf(j), j)
 	if result.Code == gate.Queued {
 		w.join(j, result.Request)
+	}
+	if result.SameRun { // a duplicate changes nothing for the waiting request
+		w.askedAgain = hadAskedAgain
 	}
 	w.checkStart(j, result)
 	return j
@@ -253,6 +281,9 @@ func (w *world) join(j *job, request uint64) {
 		if earlier == j || earlier.request != request {
 			continue
 		}
+		if earlier.isGuardedFrom(j) {
+			w.report("duplicate: two clients wait for the same grant")
+		}
 		earlier.request, earlier.session = 0, gate.SessionID{}
 		j.hasJoined = true
 		j.outer, j.around, j.through = earlier.outer, earlier.around, earlier.through
@@ -273,21 +304,26 @@ func (w *world) startAndFail(m move) {
 
 // finish lets a job stop working or waiting.
 func (w *world) finish(live *job, how moveKind) {
+	if live.isStopping() && how != moveCrash && how != moveClose {
+		w.letGo(live)
+	}
 	j := *live
-	live.beliefs, live.request = beliefs{}, 0
+	live.beliefs, live.stopping, live.request = beliefs{}, beliefs{}, 0
 	var verdicts [nameCount]gate.Verdict
 	for n := range j.held {
 		verdicts[n] = w.dueVerdict(&j, n, how)
 		w.failed[j.run][n] = w.mustKeepFailure(&j, n, how)
+		w.noteEnd(j.run, j.beliefs[n], how)
+	}
+	if how == moveCrash || how == moveClose {
+		w.pruneIfInUse(j.session)
 	}
 	switch how {
 	case moveCrash:
 		const afterAllCommands = 1 << 40
 		w.expire(&gate.Expire{Seen: afterAllCommands, Sessions: []uint64{j.session.Number}})
-		w.pruneIfInUse(j.session)
 	case moveClose:
 		w.send(w.users[j.run], j.session, &gate.CloseSession{})
-		w.pruneIfInUse(j.session)
 	default:
 		w.release(&j, how)
 	}
@@ -295,7 +331,11 @@ func (w *world) finish(live *job, how moveKind) {
 		return
 	}
 	for n := range j.held {
-		switch w.checkSpan(&j, n, verdicts[n]) {
+		verdict := w.checkSpan(&j, n, verdicts[n])
+		if n == nameKey { // only a resource has a track record
+			continue
+		}
+		switch verdict {
 		case gate.Succeeded:
 			w.records[n] = gate.TrackRecord{SucceededAt: w.now}
 		case gate.Failed:
@@ -304,14 +344,17 @@ func (w *world) finish(live *job, how moveKind) {
 	}
 }
 
-// pruneIfInUse handles a private session that has served two commands of a run.
+// pruneIfInUse handles a session that has served two commands of a run.
 func (w *world) pruneIfInUse(session gate.SessionID) {
-	if slices.ContainsFunc(w.jobs, func(j job) bool { return j.session == session && j.isHolding() }) {
+	if slices.ContainsFunc(w.jobs, func(j job) bool { return j.session == session && (j.isHolding() || j.isStopping()) }) {
 		w.isPruned = true
 	}
 }
 
 func (w *world) release(j *job, how moveKind) {
+	if !j.isHolding() {
+		return
+	}
 	op := &gate.Release{Run: j.run.id(), NoKeep: how == moveFailNoKeep, Unfinished: how == moveCancel}
 	if how == moveFail || how == moveFailNoKeep {
 		op.Failure = "x"
@@ -341,7 +384,14 @@ func (w *world) removeHold(m move) {
 		if m.kind == moveExpireHold && w.failed[m.run][m.name] {
 			w.report("exclusion: the kept hold runs out under its retry" + j.noSessionNote())
 		}
+		if m.kind == moveBreak && j.isLeased() {
+			j.stopping[m.name] = j.beliefs[m.name]
+		}
 		j.beliefs[m.name] = belief{}
+	}
+	w.noteEnd(m.run, beliefInHold(h), m.kind)
+	if m.kind == moveBreak {
+		w.noteBreak(h)
 	}
 	isRetryOutOfTime := m.kind == moveExpireHold && !h.IsKept() // its failure is kept again
 	w.failed[m.run][m.name] = w.failed[m.run][m.name] && isRetryOutOfTime
@@ -350,12 +400,20 @@ func (w *world) removeHold(m move) {
 	} else {
 		w.operate(&gate.Break{Name: h.Name, Token: h.Token, Lift: m.kind == moveLift})
 	}
+	if m.kind == moveBreak && h.UntilSuccess && h.Window != nil && w.isBlockedBy(h.Window) {
+		w.report("min_hold: a break blocks the name in spite of until_success")
+	}
 }
 
-func (w *world) reopen(blocked *gate.Hold) {
-	op := &gate.Expire{Delays: []uint64{blocked.Token}}
-	if blocked.Window != nil {
+func (w *world) reopen(blocked *gate.Hold, how moveKind) {
+	op := &gate.Expire{}
+	if how != moveExpireWindow {
+		op.Delays = []uint64{blocked.Token}
+		w.stopWaitingFor(blocked)
+	}
+	if how != moveExpireDelay && blocked.Window != nil {
 		op.Windows = []uint64{blocked.Window.Token}
+		w.forgetMinHold(blocked)
 	}
 	w.expire(op)
 }
@@ -365,6 +423,9 @@ func (w *world) downgrade(m move) {
 	weaker := heldWant(h)
 	if m.kind == moveDowngrade {
 		weaker.Mode = gate.Shared
+		if d := &w.damage[m.name]; d.exists {
+			d.downgraded.add(m.run)
+		}
 	} else {
 		weaker.Scope = gate.Node
 	}
