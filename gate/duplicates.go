@@ -276,6 +276,12 @@ func (t *Table) admitAll() {
 	}
 }
 
+// admitNoted is admitAll for a command that does not wake the queue right away.
+func (t *Table) admitNoted() {
+	t.admitAll()
+	t.woken.runs = t.woken.runs[:0]
+}
+
 // nextAdmissible returns the oldest deferred request of the run that may enter the queue, or nil.
 func (s *state) nextAdmissible(run Owner) *Request {
 	if s.requestOf(run) != nil {
@@ -301,7 +307,7 @@ func (t *Table) admit(deferred *Request) {
 		return
 	}
 	r.setLimit(limit)
-	if t.ownTurn(&r) != atTheEnd.Turn {
+	if t.ownTurn(t.claimOf(&r).Request) != atTheEnd.Turn { // a selector is a hotfix by the names that match
 		r.Place = atTheEnd // it gets a new turn of its class
 	}
 	c := t.claimOf(&r)
