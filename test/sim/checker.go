@@ -12,7 +12,7 @@ import (
 
 // checker sees everything that happens. From the events of the log it keeps simple lists of the
 // holds, requests and sessions, and checks against them what nodes do and what clients rely on.
-// rules.go, closed.go, freezes.go, pools.go, stops.go, tasks.go and users.go have the checks of commands.
+// rules.go has the checks of commands, and calls those of each feature.
 type checker struct {
 	w *world
 	// log has the entries that at least one node has applied, and effects what each must do.
@@ -64,6 +64,11 @@ type checker struct {
 	replacedBy map[uint64]uint64
 	// treeLocks has the tokens that were granted as persistent tree locks, and not as hotfixes.
 	treeLocks map[uint64]bool
+	// stoppingUntil has, by the token of a broken hold, the true time until which its holder may keep working.
+	stoppingUntil map[uint64]time.Duration
+	badEndings    map[gate.Name]badEndings
+	// changedRuns has the runs of which the present command has ended or changed a hold, or ended a request.
+	changedRuns map[string]bool
 }
 
 // effect is what an entry must do on every node.
@@ -81,7 +86,8 @@ func newChecker(w *world) *checker {
 		windows: make(map[uint64]window), poolGrants: make(map[string][]gate.Grant),
 		resources: make(map[string]string),
 		runOf:     make(map[uint64]string), revoked: make(map[uint64]bool), replacedBy: make(map[uint64]uint64),
-		treeLocks: make(map[uint64]bool),
+		treeLocks: make(map[uint64]bool), stoppingUntil: make(map[uint64]time.Duration),
+		badEndings: make(map[gate.Name]badEndings), changedRuns: make(map[string]bool),
 	}
 }
 
@@ -262,7 +268,7 @@ func (k *checker) readReceived(x *worker, holds []*clientHold, lock gate.Lock, i
 }
 
 // reliesOn reports whether a client relies on a hold. It does not count if the hold was broken, or
-// moved by another client of the same run: the client learns that from its next keepalive.
+// moved to another session as rule 32 allows: the client learns that from its next keepalive.
 func (k *checker) reliesOn(h *clientHold) bool {
 	if h.over || h.session != nil && !h.session.alive() {
 		h.over = true
@@ -276,18 +282,22 @@ func (k *checker) reliesOn(h *clientHold) bool {
 	return true
 }
 
-// clientHolds checks a new hold of a client: no other client may rely on a conflicting one.
+// clientHolds checks a new hold of a client: no other client may work under a conflicting one.
 func (k *checker) clientHolds(h *clientHold) {
 	if run := k.runOf[h.token]; run != h.run {
 		k.w.fail("answers", "%s is told that it has token %d, which was granted to %q", h.run, h.token, run)
 	}
-	if !k.reliesOn(h) {
+	if !k.worksUnder(h) {
 		return
 	}
-	k.relied = slices.DeleteFunc(k.relied, func(x *clientHold) bool { return !k.reliesOn(x) })
+	k.relied = slices.DeleteFunc(k.relied, func(x *clientHold) bool { return !k.worksUnder(x) })
 	holders, limit := uint32(1), h.limit
 	for _, x := range k.relied {
 		if x.run == h.run {
+			if areDuplicates(x, h) && clash(x.want, h.want) {
+				k.w.fail("client exclusion", "%s and %s both work as %s on %v", h.worker.name(), x.worker.name(), h.run,
+					h.want.Name)
+			}
 			continue
 		}
 		if x.want.Name == h.want.Name {
@@ -317,6 +327,7 @@ type sessionRecord struct {
 	ttl       time.Duration
 	lockDelay time.Duration
 	private   bool
+	clientID  gate.ClientID
 	// acked is when the newest acknowledged keepalive was sent, in true time.
 	acked time.Duration
 	// expiredBy is the node that has found the session expired, at expiredAt by its clock.
@@ -393,6 +404,9 @@ func (k *checker) sessionEvent(p *proposal, ev *gate.Event) {
 				s = &sessionRecord{ttl: op.Open.TTL, lockDelay: op.Open.LockDelay}
 				k.w.stats.Reserved++
 			}
+		}
+		if !s.private {
+			s.clientID = p.cmd.ClientID
 		}
 		k.sessions[number] = s
 		return

@@ -30,6 +30,8 @@ type client struct {
 	kind clientKind
 	user gate.User
 	rng  rng
+	// clientID is sent with each command, or is zero.
+	clientID gate.ClientID
 	// home is the node that the client asks first.
 	home    *node
 	session *session
@@ -48,6 +50,8 @@ type worker struct {
 	actions []action
 	next    int
 	done    bool
+	// formerRuns are the runs that the worker has left.
+	formerRuns []string
 	// needsSession is set while the worker waits for its client to open a session.
 	needsSession bool
 	// generation counts the operations that the worker has begun. A callback that belongs to an
@@ -64,6 +68,7 @@ func (x *worker) name() string { return fmt.Sprintf("%s/%d", x.client.name, x.nu
 
 func (x *worker) newRun() {
 	x.client.runs++
+	x.formerRuns = append(x.formerRuns, x.run)
 	x.run = fmt.Sprintf("%s-%d-%d", x.client.name, x.number, x.client.runs)
 }
 
@@ -71,6 +76,7 @@ func (x *worker) newRun() {
 func (c *client) start() {
 	c.life++
 	c.down, c.opening, c.session = false, false, nil
+	c.chooseID()
 	for _, x := range c.workers {
 		x.private = nil
 		x.restart()
@@ -221,6 +227,7 @@ func (k *call) sendCopy() {
 	k.copies++
 	c, cmd := k.client(), *k.cmd
 	cmd.Caller = c.w.caller(cmp.Or(cmd.Caller.User, c.user))
+	cmd.ClientID = c.clientID
 	a := &attempt{call: k, cmd: &cmd, rng: newRNG(k.rng.uint64()), sent: c.clock()}
 	a.node = c.w.nodes[k.rng.n(len(c.w.nodes))]
 	if k.copies == 1 && k.rng.chance(700) {

@@ -34,20 +34,29 @@ func (k *checker) openWindow(h *hold, o *gate.Outcome, token uint64, start gate.
 
 // leaveClosed keeps the name of a hold that has ended closed, if the rules say so.
 func (k *checker) leaveClosed(h hold, o *gate.Outcome, kind gate.EventKind) {
-	if kind == gate.EventBroken || h.HoldFor > 0 {
-		h.window = 0
+	blocked := h
+	blocked.run, blocked.session, blocked.HoldFor = "", 0, 0
+	if h.HoldFor > 0 || !h.isWriter() {
+		blocked.window = 0
 	}
-	s := k.sessions[h.session]
-	h.delayed = kind != gate.EventReleased && s != nil && s.lockDelay > 0
-	if (h.delayed || h.window != 0) && (h.want.Mode == gate.Exclusive || h.limit > 0) {
-		if h.delayed && !slices.Contains(o.Timers, gate.Timer{Kind: gate.LockDelay, ID: h.token, After: s.lockDelay}) {
+	if blocked.window != 0 {
+		k.w.stats.Windows++
+	}
+	if blocked.window != 0 && kind == gate.EventBroken {
+		k.token++
+		blocked.token = k.token
+	}
+	switch s := k.sessions[h.session]; {
+	case kind == gate.EventBroken && k.isAtWork(&h):
+		k.awaitHolder(&blocked, h, o)
+	case kind != gate.EventReleased && s != nil && s.lockDelay > 0 && h.isWriter():
+		blocked.delayed = true
+		if !slices.Contains(o.Timers, gate.Timer{Kind: gate.LockDelay, ID: blocked.token, After: s.lockDelay}) {
 			k.w.fail("lock delay", "token %d of %s is %v without its lock delay of %v", h.token, h.run, kind, s.lockDelay)
 		}
-		h.run, h.session, h.HoldFor = "", 0, 0
-		k.holds = append(k.holds, h)
-		if h.window != 0 {
-			k.w.stats.Windows++
-		}
+	}
+	if blocked.delayed || blocked.window != 0 {
+		k.holds = append(k.holds, blocked)
 	}
 }
 
@@ -57,7 +66,7 @@ func (k *checker) timersEnded(p *proposal, op *gate.Expire) {
 		h := &k.holds[i]
 		if h.delayed && slices.Contains(op.Delays, h.token) {
 			k.checkTimer(p, gate.LockDelay, h.token)
-			h.delayed = false
+			h.delayed, h.stopping = false, nil
 		}
 		if h.window != 0 && slices.Contains(op.Windows, h.window) {
 			k.checkTimer(p, gate.MinHold, h.window)
@@ -70,6 +79,9 @@ func (k *checker) timersEnded(p *proposal, op *gate.Expire) {
 // opened checks that a closed name opens because its time is over, or because its window is broken.
 func (k *checker) opened(h hold, kind gate.EventKind) {
 	switch {
+	case kind == gate.EventBroken && h.stopping != nil && h.window != 0: // the break does not shorten the wait
+		h.window = 0
+		k.holds = append(k.holds, h)
 	case kind == gate.EventBroken && h.window != 0:
 	case h.window != 0:
 		k.w.fail("window", "%v opens within the window of token %d", h.want.Name, h.window)

@@ -102,6 +102,12 @@ type parameters struct {
 	freezes, passing int
 	// reserves is that of a session that its first acquire opens.
 	reserves int
+	// duplicates is that of a worker taking the run of another client, and clientIDs that of a client with an id.
+	duplicates, clientIDs int
+	// hasCommonID says that two clients with sessions send the same client id.
+	hasCommonID bool
+	// works is that of a holder that works for a while, and needs time to stop after a break.
+	works int
 	// rotates says that the API token of the user is rotated.
 	rotates bool
 	// checkQuorum makes a leader step down if it does not hear from a majority.
@@ -147,12 +153,15 @@ func newParameters(r rng, bug Bug) parameters {
 	p.refLimit, p.pool = [...]int{0, 400}[r.n(2)], [...]int{0, 400}[r.n(2)]
 	p.stops = [...]int{0, 100, 300}[r.n(3)]
 	p.selectors = [...]int{0, 0, 400}[r.n(3)]
+	p.clientIDs = [...]int{0, 500, 1000}[r.n(3)]
 	if bug != NoBug { // the features below help to detect none, and would change the few seeds that do
 		return p
 	}
 	p.freezes = [...]int{0, 40}[r.n(2)]
 	p.passing = [...]int{0, 250}[r.n(2)]
 	p.reserves = [...]int{0, 500}[r.n(2)]
+	p.duplicates, p.hasCommonID = [...]int{0, 150}[r.n(2)], r.chance(250)
+	p.works = [...]int{0, 100}[r.n(2)]
 	return p
 }
 

@@ -35,6 +35,9 @@ func commandText(cmd *gate.Command) string {
 		}
 		b.WriteString("] ")
 	}
+	if cmd.ClientID != 0 {
+		fmt.Fprintf(&b, "client %x ", uint16(cmd.ClientID))
+	}
 	switch op := cmd.Op.(type) {
 	case *gate.Acquire:
 		fmt.Fprintf(&b, "acquire %s", op.Run)
@@ -43,7 +46,7 @@ func commandText(cmd *gate.Command) string {
 		}
 		fmt.Fprintf(&b, " wait %v ttl %v limit %d any %d resume %d", op.Wait, op.TTL, op.Limit, op.Any, op.Resume)
 		fmt.Fprintf(&b, " latest %v min_hold %v API token %d", op.Latest, op.MinHold, cmd.Caller.Serial)
-		fmt.Fprintf(&b, " %+v extend %v", op.Attributes, op.Extend)
+		fmt.Fprintf(&b, " %s extend %v", attributesText(op.Attributes), op.Extend)
 	case *gate.SetResource:
 		fmt.Fprintf(&b, "resource %v %q remove %v", op.Name, op.Labels, op.Remove)
 	case *gate.SetFreeze:
@@ -75,6 +78,11 @@ func commandText(cmd *gate.Command) string {
 		b.WriteString("change of the users")
 	}
 	return b.String()
+}
+
+// attributesText keeps lists, whose items are separated by newlines, on one line.
+func attributesText(a gate.Attributes) string {
+	return strings.ReplaceAll(fmt.Sprintf("%+v", a), "\n", ",")
 }
 
 var codeWords = [...]string{
@@ -112,6 +120,9 @@ func resultText(x *gate.Result) string {
 	}
 	if x.Withdrawn {
 		b.WriteString(" withdrawn")
+	}
+	if x.SameRun {
+		b.WriteString(" same run")
 	}
 	if x.Count > 0 {
 		fmt.Fprintf(&b, " %d", x.Count)

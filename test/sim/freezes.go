@@ -58,6 +58,7 @@ func (k *checker) freezesEdited(p *proposal, o *gate.Outcome) {
 			return
 		}
 		end := o.Result.Freezes[0].Window
+		k.token = max(k.token, end.Token)
 		k.windows[end.Token] = window{end.Start, op.For}
 		k.freezes = slices.DeleteFunc(k.freezes, func(f freeze) bool { return f.name == op.Name && f.id == op.ID })
 		k.freezes = append(k.freezes, freeze{op.Name, op.ID, end.Token})

@@ -47,6 +47,10 @@ func (x *worker) operate() {
 		x.read(true)
 		return
 	}
+	if len(x.holds) == 0 && r.chance(x.client.w.params.duplicates) {
+		x.takeDuplicate()
+		return
+	}
 	if len(x.holds) == 0 {
 		switch r.weighted(20, 40, 8, 2, 1) {
 		case 0:
@@ -63,6 +67,10 @@ func (x *worker) operate() {
 		return
 	}
 	h := x.holds[r.n(len(x.holds))]
+	if r.chance(x.client.w.params.works) {
+		x.work(h)
+		return
+	}
 	switch r.weighted(34, 8, 26, 8, 6, 8, 4, 5, 1) {
 	case 0:
 		x.release(x.holds)
@@ -326,7 +334,8 @@ func (x *worker) downgrade(h *clientHold) {
 		case gate.Downgraded:
 			x.acquired(nil, result, s)
 		case gate.NotHeld:
-			x.drop(h.want.Name)
+			x.release([]*clientHold{h}) // lets go, in case it was broken
+			return
 		}
 		x.proceed()
 	})
@@ -342,12 +351,23 @@ func (x *worker) closeSession() {
 
 // read reads a name. An operator then breaks some of the holds.
 func (x *worker) read(breaks bool) {
-	c := x.client
-	p := &c.w.params
+	p := &x.client.w.params
 	name := p.refs[x.rng.n(len(p.refs))]
 	if x.rng.chance(400) {
 		name = p.keys[x.rng.n(len(p.keys))]
 	}
+	x.readName(name, func(lock gate.Lock) {
+		if !breaks {
+			x.proceed()
+		} else if !x.promote(lock) {
+			x.breakHold(lock)
+		}
+	})
+}
+
+// readName passes the state of a name to then. Without a response, the worker begins its next operation.
+func (x *worker) readName(name gate.Name, then func(gate.Lock)) {
+	c := x.client
 	seen, generation, holds := c.w.checker.answered, x.generation, slices.Clone(x.holds)
 	c.w.stats.Reads++
 	r := newRNG(x.rng.uint64())
@@ -359,11 +379,7 @@ func (x *worker) read(breaks bool) {
 					return
 				}
 				c.w.checker.readReceived(x, holds, lock, index, seen)
-				if !breaks {
-					x.proceed()
-				} else if !x.promote(lock) {
-					x.breakHold(lock)
-				}
+				then(lock)
 			})
 		})
 	})

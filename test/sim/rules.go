@@ -25,6 +25,10 @@ type hold struct {
 	// window is the token of its window until that is over. delayed is set during its lock delay.
 	window  uint64
 	delayed bool
+	// stopping is set, with delayed, while a closed name waits for the holder that was broken.
+	stopping *stopping
+	// wasWriter says that the hold was a writer until a downgrade, which came after a writer had ended badly.
+	wasWriter bool
 	gate.Attributes
 	// kept says that the hold has outlasted its job. keepFor is for how long it is going to.
 	kept    bool
@@ -36,12 +40,13 @@ type hold struct {
 
 // request is a queued request as the events report it.
 type request struct {
-	number  uint64
-	user    gate.User
-	run     string
-	session uint64
-	wants   []gate.Want
-	limit   uint32
+	number   uint64
+	user     gate.User
+	run      string
+	session  uint64
+	clientID gate.ClientID
+	wants    []gate.Want
+	limit    uint32
 	// any is the number of wants that a request for a pool needs, and else zero.
 	any     int
 	latest  bool
@@ -57,6 +62,8 @@ type request struct {
 	// isJob says that its holds will belong to a session.
 	isJob     bool
 	outerRuns []string
+	// deferred says that it waits outside the queue, for another client of its run.
+	deferred bool
 }
 
 // requestOf returns the request that an acquire makes. It comes after all that are queued.
@@ -66,6 +73,7 @@ func (k *checker) requestOf(cmd *gate.Command) request {
 		number: 1 << 63, user: cmd.Caller.User, run: op.Run, session: cmd.Session.Number, wants: op.Wants,
 		limit: op.Limit, any: int(op.Any), latest: op.Latest, minHold: op.MinHold, serial: cmd.Caller.Serial,
 		attributes: op.Attributes, lastToken: k.token, isJob: op.TTL > 0 || !cmd.Session.IsZero(),
+		clientID: cmd.ClientID,
 	}
 	k.nest(&x)
 	x.rank = k.rankOf(&x)
@@ -116,6 +124,11 @@ func (k *checker) commandApplied(e *entry, p *proposal, o *gate.Outcome, withTas
 	}
 	k.checkTokens(o)
 	k.checkLatest(p.cmd, o, repeated)
+	k.holdersLetGo(p, o, repeated)
+	if !repeated {
+		k.checkDuplicate(p.cmd, &o.Result)
+		k.checkDeadlock(p.cmd, &o.Result)
+	}
 	// All names of one acquire may get the same token.
 	newToken := k.token
 	pools := k.poolAnswers(p, o, !repeated)
@@ -125,6 +138,9 @@ func (k *checker) commandApplied(e *entry, p *proposal, o *gate.Outcome, withTas
 	for i := range o.Events {
 		pools = k.checkCompletePools(pools)
 		k.eventHappened(p, o, &o.Events[i], &newToken)
+		if ev := &o.Events[i]; ev.Kind != gate.EventQueued {
+			k.changedRuns[ev.Run] = true
+		}
 	}
 	if k.keeping.run != "" {
 		k.keep(o, &gate.Event{})
@@ -132,6 +148,8 @@ func (k *checker) commandApplied(e *entry, p *proposal, o *gate.Outcome, withTas
 	for i := range o.EndedRequests {
 		k.removeRequest(o.EndedRequests[i].Request)
 	}
+	k.admitDeferred()
+	clear(k.changedRuns)
 	for _, a := range pools {
 		k.checkPoolAnswer(a)
 	}
@@ -152,7 +170,7 @@ func (k *checker) eventHappened(p *proposal, o *gate.Outcome, ev *gate.Event, ne
 	case gate.EventReleased, gate.EventExpired, gate.EventBroken:
 		k.ended(p, o, ev)
 	case gate.EventQueued:
-		k.queued(p, ev)
+		k.queued(p, o, ev)
 	case gate.EventLeft:
 		k.left(p, o, ev)
 	case gate.EventSessionOpened, gate.EventSessionClosed, gate.EventSessionEnded:
@@ -180,13 +198,16 @@ func (k *checker) granted(p *proposal, o *gate.Outcome, ev *gate.Event, newToken
 	}
 	if own == nil {
 		k.checkInherited(&h, ev)
+		k.checkTold(&h, cmp.Or(resultOf(o, ev.Request), &o.Result))
 	}
 	sameToken := i >= 0 && k.holds[i].token == h.token
 	if op, ok := p.cmd.Op.(*gate.Downgrade); ok && op.Run == h.run && op.Name == ev.Name && sameToken {
 		h.limit, h.slot = own.limit, own.slot
+		h.wasWriter = own.countsAsWriter() && k.badEndings[ev.Name].writer != 0
 		k.holds[i] = h
 		return
 	}
+	k.checkOwnRun(&h, k.senderOf(asked.session, asked.clientID))
 	if own == nil || own.want != h.want || own.session == 0 {
 		k.checkNewWork(&asked, h.want)
 	}
@@ -292,12 +313,14 @@ func (k *checker) ended(p *proposal, o *gate.Outcome, ev *gate.Event) {
 	case expired != (ev.Kind == gate.EventExpired):
 		k.w.fail("expiry", "token %d of %s is %v; its session has expired: %v", h.token, h.run, ev.Kind, expired)
 	}
-	switch op := p.cmd.Op.(type) {
-	case *gate.Release:
-		if op.Run != h.run && ev.Kind != gate.EventExpired {
-			k.w.fail("release", "%s releases token %d of %s", op.Run, h.token, h.run)
+	k.noteEnding(p.cmd, &h, ev.Kind)
+	switch p.cmd.Op.(type) {
+	case *gate.Release, *gate.ReleaseRun:
+		if ev.Kind != gate.EventExpired && !k.mayRelease(p.cmd, &h) {
+			k.w.fail("release", "%s ends token %d of %s", commandText(p.cmd), h.token, h.run)
 		}
-	case *gate.Break, *gate.ReleaseRun:
+		k.revoked[h.token] = k.revoked[h.token] || ev.Kind != gate.EventExpired && isFromOutside(p.cmd, &h)
+	case *gate.Break:
 		k.revoked[h.token] = k.revoked[h.token] || ev.Kind != gate.EventExpired
 	case *gate.Expire:
 		if ev.Kind == gate.EventReleased {
@@ -321,7 +344,7 @@ func (k *checker) ended(p *proposal, o *gate.Outcome, ev *gate.Event) {
 }
 
 // queued notes a new request. Each of its names has an event.
-func (k *checker) queued(p *proposal, ev *gate.Event) {
+func (k *checker) queued(p *proposal, o *gate.Outcome, ev *gate.Event) {
 	w := gate.Want{Name: ev.Name, Mode: ev.Mode, Scope: ev.Scope}
 	if last := len(k.requests) - 1; last >= 0 && k.requests[last].number == ev.Request {
 		k.requests[last].wants = append(k.requests[last].wants, w)
@@ -329,6 +352,7 @@ func (k *checker) queued(p *proposal, ev *gate.Event) {
 	}
 	x := k.requestOf(p.cmd)
 	x.number, x.session, x.wants, x.holder = ev.Request, ev.Session.Number, []gate.Want{w}, k.holdsAny(&x)
+	x.deferred = o.Result.SameRun
 	k.requests = append(k.requests, x)
 	k.arrivals++
 }
@@ -355,6 +379,7 @@ func (k *checker) left(p *proposal, o *gate.Outcome, ev *gate.Event) {
 	if op, ok := p.cmd.Op.(*gate.Expire); ok && slices.Contains(op.Requests, ev.Request) {
 		k.checkTimer(p, gate.RequestWait, ev.Request)
 	}
+	k.checkWithdrawal(p.cmd, k.request(ev.Request), resultOf(o, ev.Request))
 	k.removeRequest(ev.Request)
 }
 
@@ -378,6 +403,11 @@ func (k *checker) checkOrder(p *proposal, o *gate.Outcome, ev *gate.Event) {
 		for i := 0; i < len(o.EndedRequests) && o.EndedRequests[i].Request != x.number; i++ {
 			k.removeRequest(o.EndedRequests[i].Request)
 		}
+		k.admitDeferred()
+		if q = k.request(x.number); q.deferred {
+			k.w.fail("same run", "request %d of %s is granted while it must wait for another client", x.number, x.run)
+		}
+		x.rank = q.rank
 	} else if _, ok := p.cmd.Op.(*gate.Acquire); ok {
 		x = k.requestOf(p.cmd)
 		x.holder = k.holdsAny(&x)
@@ -431,7 +461,7 @@ func (k *checker) strengthened(x *request) []gate.Want {
 // competes reports whether request x must not take w before request q, unless q is parked. Shared requests compete
 // for a name if one of them has a limit.
 func (k *checker) competes(q, x *request, w gate.Want) bool {
-	return q.run != x.run && slices.ContainsFunc(k.unfrozenPlaces(q), func(a gate.Want) bool {
+	return q.run != x.run && !q.deferred && slices.ContainsFunc(k.unfrozenPlaces(q), func(a gate.Want) bool {
 		return max(q.limit, x.limit) > 1 && a.Name == w.Name || conflict(a, w)
 	})
 }
@@ -449,7 +479,7 @@ func (k *checker) checkRequestsAreBlocked() {
 		if k.isRevoked(&x) || k.hasExpired(x.session) {
 			k.w.fail("users", "request %d of %s outlives its API token or its session", x.number, x.run)
 		}
-		if k.isGrantable(&x) {
+		if !x.deferred && k.isGrantable(&x) {
 			k.w.fail("order", "request %d of %s waits, but nothing blocks it", x.number, x.run)
 		}
 	}

@@ -44,6 +44,11 @@ type Stats struct {
 	FreezesPassed, Nested, Takeovers int
 	// Lifts are the holds that an operator has released, and Reserved the sessions that an acquire has opened.
 	Lifts, Reserved int
+	// Duplicates are the acquires that met their run at another client, and Admitted those that were queued later.
+	Duplicates, Admitted int
+	// LetGo are the holders that let go after a break. ToldLater are the grants that were told of a writer's bad
+	// ending although another hold had ended well since. NestedCycles are the deadlocks of nested runs.
+	LetGo, ToldLater, NestedCycles int
 }
 
 // Outcome is the result of a simulation.
@@ -312,4 +317,9 @@ func (s *Stats) Add(o *Stats) {
 	s.Takeovers += o.Takeovers
 	s.Lifts += o.Lifts
 	s.Reserved += o.Reserved
+	s.Duplicates += o.Duplicates
+	s.Admitted += o.Admitted
+	s.LetGo += o.LetGo
+	s.ToldLater += o.ToldLater
+	s.NestedCycles += o.NestedCycles
 }

@@ -160,7 +160,7 @@ func (k *checker) setEnd(h *hold, o *gate.Outcome, timer uint64, start gate.Wall
 // carryOver gives h, which replaces own, the attributes and the end that the rules require.
 func (k *checker) carryOver(h, own *hold, asked request, o *gate.Outcome, at gate.Wall) {
 	h.Attributes, h.window, h.kept, h.keepFor = own.Attributes, own.window, own.kept, own.keepFor
-	h.hasFailed, h.failedUntil = own.hasFailed, own.failedUntil
+	h.hasFailed, h.failedUntil, h.wasWriter = own.hasFailed, own.failedUntil, own.wasWriter
 	if h.token == own.token {
 		return
 	}
