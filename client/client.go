@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/tls"
+	"encoding/hex"
 	"fmt"
 	"slices"
 	"strconv"
@@ -119,11 +120,19 @@ func newClient(cfg Config, tlsConfig *tls.Config, now func() time.Duration) *Cli
 	c.ctx, c.cancel = context.WithCancelCause(context.Background())
 	c.wire = wire.New(wire.Config{
 		UserAgent: strings.ReplaceAll(printable(cfg.Name, maxNameBytes), " ", "-"),
+		ClientID:  newClientID(),
 		Token:     cfg.token, TLS: tlsConfig, DialContext: cfg.DialContext,
 		PlainHTTP: cfg.PlainHTTP, OnLoss: c.onLoss, OnLanes: c.nodes.addLanes, BeforeHTTP: c.reread,
 		OnGoodbye: c.nodes.leave, BeforeStream: func() { c.process.awaitTurn() },
 	})
 	return c
+}
+
+// newClientID returns the id that makes the sessions of a client one client in the cluster (rule 32).
+func newClientID() string {
+	var id [8]byte
+	rand.Read(id[:])
+	return hex.EncodeToString(id[:])
 }
 
 // newRunID returns a run id that no other call gets.

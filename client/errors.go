@@ -183,6 +183,8 @@ type unansweredError struct {
 	mayBeApplied bool
 	// isQueued says that a node has reported the acquire as waiting, and that no attempt has failed since.
 	isQueued bool
+	// isDuplicate says that the acquire was waiting for another client of its run.
+	isDuplicate bool
 }
 
 var (
@@ -199,6 +201,9 @@ func (u *unansweredError) Error() string {
 		text.WriteString(errNotServed.Error())
 	} else {
 		text.WriteString(u.cause.Error())
+	}
+	if u.isDuplicate {
+		text.WriteString("; " + sameRunText)
 	}
 	if u.mayBeApplied {
 		text.WriteString("; the request may have been applied")

@@ -9,6 +9,9 @@ import (
 	"lockd/internal/refusal"
 )
 
+// sameRunText is for a duplicate that the client gives up before the cluster refuses it.
+const sameRunText = "the same run is at work elsewhere"
+
 // explanation says why the cluster has refused a request.
 func (e *Error) explanation() string {
 	if field := refusal.UnknownField(&e.Problem); field != "" {
@@ -29,6 +32,10 @@ func pastDeadline(err error) error {
 	}
 	occupied := &Error{Problem: *api.NewProblem(api.CodeOccupied, "occupied: the request was still in the queue")}
 	occupied.Problem.Result = api.Occupied
+	if failed.isDuplicate {
+		occupied.Problem.SameRun = true
+		occupied.Problem.Detail = "occupied: " + sameRunText
+	}
 	return fmt.Errorf("%w: %w", occupied, failed.cause)
 }
 

@@ -36,6 +36,8 @@ type call struct {
 	attempted bool
 	// mayBeApplied says that an attempt has failed, but may have had its effect.
 	mayBeApplied bool
+	// report is the body of the last response that has reported the acquire as waiting.
+	report []byte
 	// overdue, unless it is zero, is when an acquire that still waits fails with errOverdue.
 	overdue time.Time
 	// lastProbe is when the keepalive of a job tries new connections once more: see probeRepeatedly. It may be zero.
@@ -110,6 +112,9 @@ func (c *Client) doAfterClose(ctx context.Context, r *call) (*wire.Response, err
 			failed.mayBeApplied = failed.mayBeApplied || mayBeApplied(r, err)
 			e, ok := errors.AsType[*wire.SendError](err)
 			failed.isQueued = ok && e.Queued
+			if failed.isQueued {
+				r.report = e.Report
+			}
 			return nil, failed
 		}
 		o := c.judge(r, at, response, err)
@@ -286,12 +291,16 @@ func (c *Client) doUntilDecided(ctx context.Context, r *call) (*wire.Response, e
 	for queued := false; ; queued = true {
 		began := time.Now()
 		response, err := c.do(ctx, r)
-		if e, ok := errors.AsType[*unansweredError](err); ok && queued {
-			e.mayBeApplied, e.isQueued = true, e.isQueued || len(e.nodes) == 0
+		if e, ok := errors.AsType[*unansweredError](err); ok {
+			e.isDuplicate = r.isDuplicate()
+			if queued {
+				e.mayBeApplied, e.isQueued = true, e.isQueued || len(e.nodes) == 0
+			}
 		}
 		if err != nil || response.Status != http.StatusAccepted {
 			return response, err
 		}
+		r.report = response.Body
 		if !r.overdue.IsZero() && !time.Now().Before(r.overdue) {
 			return nil, errOverdue
 		}
@@ -299,9 +308,15 @@ func (c *Client) doUntilDecided(ctx context.Context, r *call) (*wire.Response, e
 			continue
 		}
 		if err := sleep(ctx, resumePause); err != nil {
-			return nil, &unansweredError{cause: err, mayBeApplied: true, isQueued: true}
+			return nil, &unansweredError{cause: err, mayBeApplied: true, isQueued: true, isDuplicate: r.isDuplicate()}
 		}
 	}
+}
+
+// isDuplicate reports whether the acquire was last known to wait for another client of its run (rule 32).
+func (r *call) isDuplicate() bool {
+	var queued api.QueuedAnswer
+	return r.report != nil && api.Unmarshal(r.report, &queued) == nil && queued.SameRun
 }
 
 // fetch does a call and decodes its answer.

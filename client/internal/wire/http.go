@@ -159,7 +159,7 @@ func (t *Transport) openHTTP(ctx context.Context, node string, r *Request) (*Res
 
 // header returns what every request says about the client.
 func (t *Transport) header(token string) http.Header {
-	h := http.Header{"User-Agent": {t.config.UserAgent}}
+	h := http.Header{"User-Agent": {t.config.UserAgent}, api.HeaderClientID: {t.config.ClientID}}
 	if token != "" {
 		h.Set("Authorization", "Bearer "+token)
 	}

@@ -286,7 +286,10 @@ func (s *stream) do(ctx context.Context, r *Request) (*Response, error) {
 			if queued == nil && errors.Is(err, context.DeadlineExceeded) && time.Since(began) > streamPatience {
 				s.noteTimeout()
 			}
-			return nil, &SendError{Err: err, Queued: queued != nil}
+			if queued != nil {
+				return nil, &SendError{Err: err, Queued: true, Report: queued.Body}
+			}
+			return nil, &SendError{Err: err}
 		}
 	}
 }

@@ -97,6 +97,8 @@ type Config struct {
 	// UserAgent names the program. A node shows it as the holder of a lock without
 	// a session.
 	UserAgent string
+	// ClientID is the value of api.HeaderClientID.
+	ClientID string
 	// Token returns the bearer token; "" means none.
 	Token func() (string, error)
 	// BeforeHTTP is called before each request that may need a new connection. It may call SetTLS, and may be nil.
@@ -175,6 +177,8 @@ type SendError struct {
 	Permanent bool
 	// Queued says that the node had reported over its stream that the request waits.
 	Queued bool
+	// Report is the body of that report.
+	Report []byte
 }
 
 func (e *SendError) Error() string { return e.Err.Error() }
