@@ -55,7 +55,7 @@ func (c *Client) serveTerm(
 		defer cancel()
 		wasBegun := guard.state.releaseBegun.Load()
 		_ = release(cleanup) // it continues in the background
-		if errors.Is(guard.Err(), ErrClosed) {
+		if c.leavesReleaseToClose(guard.Err()) {
 			c.awaitRelease(cleanup, guard, wasBegun)
 		}
 	}()

@@ -229,7 +229,8 @@ func (g *Guard) Left() time.Duration {
 func (g *Guard) Lease() time.Duration { return g.state.s.leaseLeft() + g.state.s.margin }
 
 // Release releases the lock and ends Context. It returns nil if the lock was held until now,
-// and an error that wraps ErrLost if it was not.
+// and an error that wraps ErrLost if it was not. Release a lost guard, too, when the work has
+// stopped: after a break, the next holder waits for that, for 10 s at most.
 //
 // If ctx is done first, Release returns its error, and the client continues to release the
 // lock in the background. Later calls wait for the same outcome.
@@ -288,10 +289,14 @@ func (g *guardState) beginRelease(ctx context.Context, failed api.Failed) (finis
 	delete(s.guards, g)
 	s.jobHasEnded.Store(s.key.call != nil && s.isJob())
 	var unused []*hold
+	var stopped []*stoppingHold
 	for _, h := range g.holds {
 		h.guards--
 		h.failed = failed
 		unused = append(unused, s.takeUnused(h)...)
+		if lost := s.stopping[h]; lost != nil && h.guards == 0 {
+			stopped = append(stopped, lost)
+		}
 	}
 	s.mu.Unlock()
 	if isOpen := s.c.background.Add(); !isOpen {
@@ -304,6 +309,9 @@ func (g *guardState) beginRelease(ctx context.Context, failed api.Failed) (finis
 		defer close(g.released)
 		if err := s.release(ctx, unused); err != nil && g.err == nil {
 			g.err = fmt.Errorf("client: release %s: %w", g.names(), err)
+		}
+		for _, lost := range stopped {
+			s.letGo(lost)
 		}
 		if s.key.call != nil {
 			s.c.retire(s.key)

@@ -59,10 +59,12 @@ func (c *Client) disconnectIfIdle() {
 	})
 }
 
-// closeIfIdle closes the session if it has had no hold and no acquire for that long.
+// closeIfIdle closes the session if it has had no hold and no acquire for that long. It spares a session whose lost
+// guard may still be at work, because the close would let go for that guard.
 func (s *session) closeIfIdle(after time.Duration) {
 	s.mu.Lock()
-	isIdle := s.ctx.Err() == nil && len(s.holds) == 0 && s.c.now()-s.lastUsed >= after
+	isStopping := len(s.stillStopping()) > 0
+	isIdle := s.ctx.Err() == nil && len(s.holds) == 0 && !isStopping && s.c.now()-s.lastUsed >= after
 	if isIdle { // its guards, if any, have ended
 		s.cancel(errIdle)
 	}

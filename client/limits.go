@@ -14,6 +14,8 @@ const (
 	maxLimit     = 10_000
 	maxMinHold   = 24 * time.Hour
 	maxLockDelay = time.Minute
+	// maxStopping is how long the cluster waits for the holder of a broken lock (rule 33).
+	maxStopping = 10 * time.Second
 	// minMargin and maxMargin bound the default of Config.Margin.
 	minMargin = 100 * time.Millisecond
 	maxMargin = 2 * time.Second

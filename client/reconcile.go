@@ -119,5 +119,6 @@ func (s *session) revoke(known holdSnapshot) {
 		return
 	}
 	s.cancelGuards(h)
+	s.beginStopping(h)
 	s.releaseInBackground(s.takeUnused(s.replace(h)))
 }

@@ -17,6 +17,7 @@ func (s *session) release(ctx context.Context, holds []*hold) error {
 		return nil
 	}
 	own := s.withoutHeldElsewhere(ctx, holds)
+	s.awaitStopped(own)
 	uncertain := slices.DeleteFunc(slices.Clone(own), func(h *hold) bool { return !h.uncertain })
 	err := s.cancelOtherGuards(ctx, uncertain)
 	if err == nil && len(own) > 0 {

@@ -68,6 +68,7 @@ type session struct {
 	holds           map[holdName]*hold
 	pending         map[*pendingAcquire]struct{}
 	blocks          map[holdName]acquireBlock
+	stopping        map[*hold]*stoppingHold
 }
 
 // session returns the open session with that key, or opens one. With reserve, the first acquire may have to do
@@ -138,6 +139,7 @@ func (c *Client) openSession(ctx context.Context, ttl time.Duration, reserve boo
 		reconcileDue: make(chan struct{}, 1), window: make(window, windowSize),
 		guards: make(map[*guardState]struct{}), holds: make(map[holdName]*hold),
 		pending: make(map[*pendingAcquire]struct{}), blocks: make(map[holdName]acquireBlock),
+		stopping: make(map[*hold]*stoppingHold),
 	}
 	s.margin = c.config.margin(s.ttl)
 	if opened.Reserved {

@@ -75,7 +75,7 @@ func (c *Client) leaveBlock(ctx context.Context, guard *Guard, outcome api.Faile
 	defer stop()
 	wasBegun := guard.state.releaseBegun.Load()
 	err := guard.release(cleanup, outcome)
-	if !errors.Is(err, ErrClosed) {
+	if !c.leavesReleaseToClose(err) {
 		c.blocks.Done()
 		return err
 	}
@@ -88,6 +88,11 @@ func (c *Client) leaveBlock(ctx context.Context, guard *Guard, outcome api.Faile
 	c.blocks.Done()
 	c.awaitRelease(closing, guard, wasBegun || hasFailed)
 	return err
+}
+
+// leavesReleaseToClose reports whether the client is closed, so that a guard with that cause has sent no release.
+func (c *Client) leavesReleaseToClose(cause error) bool {
+	return errors.Is(cause, ErrClosed) || errors.Is(cause, ErrTaken) && c.ctx.Err() != nil
 }
 
 // awaitRelease waits until the lock of a block that has ended after Close is released, because the program may exit
