@@ -21,7 +21,7 @@ import (
 // because a run that holds a lock may acquire it once more (rule 3). Without a seq, a copy at
 // a node that hangs can take the lock again after its release (rule 12).
 //
-// If a call takes a hold from a guard of this process, that guard has ended when the call returns. Before
+// If a call takes a hold from a guard of this client, that guard has ended when the call returns. Before
 // a release, a downgrade or the close of a session, it ends even if the cluster then refuses the call.
 
 // Page selects a part of a list: at most Limit names that start with Prefix and sort after
@@ -252,7 +252,7 @@ func (c *Client) LockDowngrade(ctx context.Context, r api.LockDowngrade) (*api.L
 		return isNamed(held, "", r.Ref, r.Token) && has.weakened(r.Mode, r.Scope) != has
 	}
 	name := refName(r.RunID, r.Ref)
-	unblock := c.process.beginDowngrade(name)
+	unblock := c.beginDowngrade(name)
 	defer unblock()
 	return changeRun(ctx, c, r.RunID, among(name), takes, func() (*api.LockAcquired, error) {
 		return post[api.LockAcquired](ctx, c, "/v1/locks/downgrade", r, isOnce(r.Session, r.Once), 0)
@@ -271,7 +271,7 @@ func (c *Client) breakHold(
 	broken, err := post[api.BrokenAnswer](ctx, c, path, body, repeatable, 0)
 	if err == nil {
 		name.run = broken.RunID
-		c.reconcileNow(ctx, name.run, c.process.sessionsOfRun(name.run), among(name))
+		c.reconcileNow(ctx, name.run, c.sessionsOfRun(name.run), among(name))
 	}
 	return broken, err
 }
@@ -357,7 +357,7 @@ func (c *Client) SessionKeepalives(ctx context.Context, ids []string) (*api.Kept
 
 // SessionClose closes a session and releases its holds.
 func (c *Client) SessionClose(ctx context.Context, id string) (*api.ReleasedCount, error) {
-	own := c.process.find(func(s *session) bool { return s.id == id })
+	own := c.findSessions(func(s *session) bool { return s.id == id })
 	for _, s := range own {
 		s.end(ErrSessionEnded)
 	}
@@ -386,7 +386,8 @@ func (c *Client) RunGet(ctx context.Context, run string, opts ...ReadOption) (*a
 	}, "run_id", run)
 }
 
-// RunRelease releases everything that a run holds, and withdraws its waiting request.
+// RunRelease releases everything that a run holds, and withdraws its waiting request. It fails with ErrNotHeld if
+// the run holds or waits in a session of another client (rule 32).
 func (c *Client) RunRelease(ctx context.Context, run string) (*api.ReleasedCount, error) {
 	takes := func(api.NamedHold) bool { return true }
 	return changeRun(ctx, c, run, anyName, takes, func() (*api.ReleasedCount, error) {

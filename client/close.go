@@ -58,7 +58,6 @@ func (c *Client) finishClose(ctx context.Context, open []*session) error {
 	defer close(c.closed)
 	var failed error
 	for _, s := range open {
-		s.reconcileBeforeClose(ctx)
 		if err := s.close(ctx); err != nil && failed == nil {
 			failed = fmt.Errorf("client: session %s was not closed and will expire: %w", s.id, err)
 		}

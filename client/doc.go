@@ -19,17 +19,14 @@
 //
 //   - The process is paused for longer than the lease. It may then write once more before it
 //     looks at the context.
-//   - An operator breaks the lock, or another process acquires it with the same run id. The
-//     next holder has the lock at once, and the context ends a moment later. After a break,
-//     [Config.LockDelay] keeps the lock blocked for a while.
-//   - Another process releases the lock with the same run id, as "lockctl runs release"
-//     does. Here, too, the context ends a moment later.
+//   - An operator breaks the lock, and the work needs more than 10 s to stop. Until then, the
+//     next holder waits for the guard's release. [Config.LockDelay] can keep the lock blocked
+//     for longer.
 //
 // Therefore pass [Guard.Token] with each write, and let the storage refuse a token that is
 // lower than one it has seen.
 //
-// If this process itself takes a hold from a guard, through any Client, the context has ended when
-// that call returns.
+// If a Client itself takes a hold from one of its guards, the context has ended when that call returns.
 //
 // [Client.Campaign] elects a leader with a lock, and [Client.Observe] follows who leads.
 //

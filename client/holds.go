@@ -71,7 +71,7 @@ type pendingAcquire struct {
 	losses uint64
 	// downgraded lists the names that were downgraded meanwhile.
 	downgraded []holdName
-	// mayBeTaken says that another call of this process may have taken one of the names meanwhile.
+	// mayBeTaken says that another call of this client may have taken one of the names meanwhile.
 	mayBeTaken bool
 }
 

@@ -16,13 +16,17 @@ import (
 // Option changes how a lock is acquired.
 type Option func(*lockRequest)
 
-// WithRun makes id the run that holds the lock. Locks of one run do not exclude each
-// other: when the run already holds the lock, the call returns at once, and the last of
-// its guards to be released releases the lock. Without this option each call is a run of
+// WithRun makes id the run that holds the lock. Within one Client, locks of one run do not
+// exclude each other: when the run already holds the lock, the call returns at once, and the last
+// of its guards to be released releases the lock. Without this option each call is a run of
 // its own, so that goroutines exclude each other.
 //
-// Guards share a hold only if they have the same client and TTL. Otherwise the later call takes the
+// Guards share a hold only if they have the same TTL. Otherwise the later call takes the
 // lock over, and the earlier guards have ended with ErrTaken when it returns.
+//
+// If the run holds the lock through another Client, the call waits for that, or fails with an
+// ErrOccupied whose Problem.SameRun is set. So give each worker a Client of its own if a task may
+// be delivered twice.
 func WithRun(id string) Option { return func(r *lockRequest) { r.run = id } }
 
 // OwnSession gives the call a session of its own, which its release closes. That saves a log entry in a program that

@@ -109,8 +109,7 @@ func (s *session) releaseRemaining(ctx context.Context, holds []*hold, notHeld e
 }
 
 func (s *session) sendRelease(ctx context.Context, holds []*hold, failed api.Failed) error {
-	// A release names the token, so that it does not end what another process has
-	// acquired for the same run.
+	// A release names the token, so that it does not end a later hold of the same run.
 	token := func(h *hold) uint64 {
 		if h.uncertain {
 			return 0

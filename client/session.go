@@ -104,13 +104,11 @@ func (c *Client) session(ctx context.Context, key sessionKey, reserve bool) (*se
 	if err != nil {
 		return nil, fmt.Errorf("client: open a session: %w", err)
 	}
-	c.process.addSession(s) // expiryLoop removes it
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	slot.session, s.key = s, key
 	for _, loop := range []func(){s.keepaliveLoop, s.expiryLoop, s.reconcileLoop} {
 		if !c.background.Go(loop) {
-			c.process.removeSession(s)
 			return nil, ErrClosed
 		}
 	}
@@ -280,7 +278,6 @@ func (s *session) leaseLeft() time.Duration {
 // expiryLoop ends the session when its lease is over, or when it is idle. Its ticks are a large part of what an idle
 // holder costs, so they allocate nothing.
 func (s *session) expiryLoop() {
-	defer s.c.process.removeSession(s)
 	for timer := time.NewTimer(0); chans.Await(s.ctx, timer.C); {
 		s.mu.Lock()
 		s.noteAwake()

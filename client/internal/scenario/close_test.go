@@ -126,3 +126,42 @@ func workUntilDone(ctx context.Context, _ *client.Guard) error {
 	<-ctx.Done()
 	return nil
 }
+
+func TestABrokenLockIsFreeWhenTheBlockOfAClosedClientHasReturned(t *testing.T) {
+	const stopping = 5 * time.Second
+	for _, way := range []string{"WithLock", "Campaign"} {
+		testenv.Bubble(t, func(t *testing.T) {
+			w := newWorld(t)
+			defer w.close()
+			own, _ := w.client("A")
+			rival, _ := w.client("B")
+			var blocks sync.WaitGroup
+			defer blocks.Wait()
+			blocks.Go(func() { // it keeps the sessions open
+				_ = own.WithLock(t.Context(), "b", func(context.Context, *client.Guard) error {
+					time.Sleep(30 * time.Second)
+					return nil
+				})
+			})
+			lost := make(chan time.Time, 1)
+			blocks.Go(func() {
+				_ = waysToWork[way](own, t.Context(), "a", func(ctx context.Context, _ *client.Guard) error {
+					<-ctx.Done()
+					lost <- time.Now()
+					time.Sleep(stopping)
+					return nil
+				}, client.TTL(time.Second))
+			})
+			settle()
+			w.do([]string{"other", "break", "a"})
+			lostAt := <-lost
+			check(t, own.Close(t.Context()))
+			guard, err := rival.Lock(t.Context(), "a")
+			check(t, err)
+			if took := time.Since(lostAt).Round(time.Second); took != stopping {
+				t.Errorf("%s: the rival has the lock after %v, want %v", way, took, stopping)
+			}
+			check(t, guard.Release(t.Context()))
+		})
+	}
+}

@@ -136,17 +136,12 @@ func (w *world) client(name string) (*client.Client, *link) {
 	if w.clients[name] != nil {
 		return w.clients[name], w.links[name]
 	}
-	node, address := w.node, host
-	switch name {
-	case "A", "B":
-	case "Z":
-		node, address = startNode(w.t, otherHost), otherHost
-	default:
+	if name != "A" && name != "B" {
 		w.t.Fatalf("there is no client %q", name)
 	}
-	l := newLink(w.t, node)
+	l := newLink(w.t, w.node)
 	c, err := client.New(client.Config{
-		Addrs: []string{"http://" + address}, DialContext: l.dial, PlainHTTP: true, TTL: time.Hour,
+		Addrs: []string{"http://" + host}, DialContext: l.dial, PlainHTTP: true, TTL: time.Hour,
 		Logger: slog.New(slog.NewTextHandler(w, nil)),
 	})
 	check(w.t, err)

@@ -19,8 +19,8 @@ import (
 	"lockd/client"
 )
 
-// The names of the two clusters. The clients dial pipes, so nothing looks them up.
-const host, otherHost = "one.test", "two.test"
+// host names the node. The clients dial pipes, so nothing looks it up.
+const host = "one.test"
 
 // do runs one step, and waits until all that it has caused is done or blocked.
 func (w *world) do(words []string) {
@@ -61,6 +61,7 @@ type arguments struct {
 	refs     []client.Ref
 	key, run string
 	options  []client.Option
+	deadline time.Duration
 }
 
 func (w *world) parse(words []string) (a arguments) {
@@ -72,6 +73,8 @@ func (w *world) parse(words []string) (a arguments) {
 			a.run, a.options = value, append(a.options, client.WithRun(value))
 		case "wait":
 			a.options = append(a.options, client.Wait(w.duration(value)))
+		case "deadline":
+			a.deadline = w.duration(value)
 		case "own":
 			a.options = append(a.options, client.OwnSession())
 		case "ttl":
@@ -109,6 +112,10 @@ func (w *world) start(label string, call func() (success string, err error)) {
 func (w *world) lock(clientName, label string, a arguments) {
 	c, _ := w.client(clientName)
 	ctx, cancel := context.WithCancel(w.t.Context())
+	if a.deadline > 0 {
+		cancel()
+		ctx, cancel = context.WithTimeout(w.t.Context(), a.deadline)
+	}
 	w.cancels[label] = cancel
 	w.start(label, func() (_ string, err error) {
 		var guard *client.Guard
@@ -183,6 +190,11 @@ func (w *world) callFromOtherProcess(verb string, a arguments) {
 	case "release":
 		body = api.LockRelease{Ref: a.refs[0].Ref, RunID: a.run}
 	case "break":
+		if a.key != "" {
+			broken := api.KeyBreak{Key: a.key, Token: w.read("key=" + a.key).Holders[0].Token, Reason: "a scenario"}
+			w.request(http.MethodPost, "/v1/keys/break", broken, new(struct{}))
+			return
+		}
 		body = w.breakRequest(a.refs[0].Ref)
 	}
 	w.request(http.MethodPost, "/v1/locks/"+verb, body, new(struct{}))
@@ -243,9 +255,13 @@ func errorWord(err error) string {
 		{client.ErrTaken, "taken"}, {client.ErrOccupied, "occupied"}, {client.ErrUnavailable, "unavailable"},
 		{client.ErrClosed, "closed"}, {context.Canceled, "cancelled"},
 	} {
-		if errors.Is(err, known.err) {
-			return known.word
+		if !errors.Is(err, known.err) {
+			continue
 		}
+		if strings.Contains(err.Error(), "the same run is at work elsewhere") {
+			return known.word + ", same run"
+		}
+		return known.word
 	}
 	return err.Error()
 }
