@@ -164,21 +164,29 @@ func TestABreakEndsTheGuardAndTheNextHolderLearnsOfIt(t *testing.T) {
 	release(t, next)
 }
 
-func TestALockIsLostWhenItsRunMovesItToAnotherClient(t *testing.T) {
-	ctx, here, there := within(t), connect(t), connect(t)
-	old := must[*client.Guard](t)(here.Lock(ctx, "moved", client.WithRun("job-7")))
-	restarted := must[*client.Guard](t)(there.Lock(ctx, "moved", client.WithRun("job-7")))
-	if restarted.Token() <= old.Token() {
-		t.Errorf("token %d after %d", restarted.Token(), old.Token())
+func TestAnotherClientOfTheRunWaitsAndReleasesNothing(t *testing.T) {
+	ctx, here, there, run := within(t), connect(t), connect(t), client.WithRun("job-7")
+	first := must[*client.Guard](t)(here.Lock(ctx, "twice", run))
+	_, refused := there.TryLock(ctx, "twice", run)
+	_, unreleased := there.RunRelease(ctx, "job-7")
+	for want, err := range map[error]error{client.ErrOccupied: refused, client.ErrNotHeld: unreleased} {
+		if e, ok := errors.AsType[*client.Error](err); !ok || !errors.Is(err, want) || !e.Problem.SameRun {
+			t.Errorf("got %v, want %v with SameRun", err, want)
+		}
 	}
-	if err := ended(t, old); !errors.Is(err, client.ErrTaken) {
-		t.Errorf("cause %v", err)
+	granted := make(chan *client.Guard, 1)
+	go func() {
+		g, _ := there.Lock(ctx, "twice", run) // nil after an error
+		granted <- g
+	}()
+	for len(must[*api.RunState](t)(here.RunGet(ctx, "job-7")).Duplicates) == 0 {
 	}
-	_ = old.Release(ctx)
-	if err := restarted.Err(); err != nil {
-		t.Errorf("the release of the old guard ended the new one: %v", err)
+	release(t, first)
+	second := <-granted
+	if second == nil || second.Token() <= first.Token() {
+		t.Fatalf("the second client got %v after token %d", second, first.Token())
 	}
-	release(t, restarted)
+	release(t, second)
 }
 
 func TestASessionClosedElsewhereEndsItsGuards(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"lockd/api"
 	"lockd/client"
@@ -150,7 +151,7 @@ func TestALockThatIsOvertakenBeforeItsAnswerAsksAgain(t *testing.T) {
 	grant := delayNext("/v1/locks/acquire", true)
 	slow := lockLater(t, c, "overtaken")
 	<-grant.reached
-	fast := lockLater(t, unwarned(t), "overtaken")()
+	fast := lockLater(t, c, "overtaken", client.TTL(time.Minute))()
 	grant.resume()
 	g := slow()
 	if err := fast.Release(within(t)); !errors.Is(err, client.ErrTaken) {

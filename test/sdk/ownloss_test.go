@@ -18,31 +18,30 @@ func unwarned(t *testing.T) *client.Client {
 
 func errorOf[T any](_ T, err error) error { return err }
 
-func TestALossThatTheProcessCausesIsKnownAtOnce(t *testing.T) {
-	ctx, c, other := within(t), unwarned(t), unwarned(t)
+func TestALossThatTheClientCausesIsKnownAtOnce(t *testing.T) {
+	ctx, c := within(t), unwarned(t)
 	for name, take := range map[string]func(name string, token uint64) error{
-		"another client": func(n string, _ uint64) error { return errorOf(other.Lock(ctx, n, client.WithRun(n))) },
 		"another TTL": func(n string, _ uint64) error {
 			return errorOf(c.RLock(ctx, n, client.WithRun(n), client.TTL(time.Minute)))
 		},
 		"a downgrade by another guard": func(n string, _ uint64) error {
 			return must[*client.Guard](t)(c.Lock(ctx, n, client.WithRun(n))).Downgrade(ctx, api.Shared, "")
 		},
-		"RunRelease": func(n string, _ uint64) error { return errorOf(other.RunRelease(ctx, n)) },
+		"RunRelease": func(n string, _ uint64) error { return errorOf(c.RunRelease(ctx, n)) },
 		"LockRelease": func(n string, _ uint64) error {
 			return errorOf(c.LockRelease(ctx, api.LockRelease{Refs: []api.LockGive{{Ref: "/" + n}}, RunID: n}))
 		},
 		"LockDowngrade": func(n string, _ uint64) error {
-			return errorOf(other.LockDowngrade(ctx, api.LockDowngrade{Ref: n, RunID: n}))
+			return errorOf(c.LockDowngrade(ctx, api.LockDowngrade{Ref: n, RunID: n}))
 		},
 		"LockAcquire": func(n string, _ uint64) error {
-			return errorOf(other.LockAcquire(ctx, api.LockAcquire{Ref: n, RunID: n, TTL: api.Duration(time.Second)}))
+			return errorOf(c.LockAcquire(ctx, api.LockAcquire{Ref: n, RunID: n, TTL: api.Duration(time.Second)}))
 		},
 		"LockBreak": func(n string, token uint64) error {
-			return errorOf(other.LockBreak(ctx, api.LockBreak{Ref: n, Token: token, Reason: "a test"}))
+			return errorOf(c.LockBreak(ctx, api.LockBreak{Ref: n, Token: token, Reason: "a test"}))
 		},
 		"SessionClose": func(n string, _ uint64) error {
-			return errorOf(other.SessionClose(ctx, must[*api.LockState](t)(c.LockGet(ctx, n)).Holders[0].Session))
+			return errorOf(c.SessionClose(ctx, must[*api.LockState](t)(c.LockGet(ctx, n)).Holders[0].Session))
 		},
 	} {
 		g := must[*client.Guard](t)(c.Lock(ctx, name, client.WithRun(name)))

@@ -149,7 +149,7 @@ func TestGuardsOfOneRunShareTheirPartOfAPoolAndLoseItTogether(t *testing.T) {
 	}
 	release(t, first)
 	awaitUse(t, c, 1, 0)
-	moved := guard(connect(t).LockAll(ctx, refs, options...))
+	moved := guard(c.LockAll(ctx, refs, append(options, client.TTL(time.Minute))...))
 	if err := second.Release(ctx); !errors.Is(err, client.ErrTaken) || !slices.Equal(moved.Refs(), second.Refs()) {
 		t.Errorf("%v has moved to %v: %v", second.Refs(), moved.Refs(), err)
 	}

@@ -212,15 +212,14 @@ func TestANodeReportsLossesOverTheStream(t *testing.T) {
 	lock := func(ref string, opts ...client.Option) *client.Guard {
 		return must[*client.Guard](t)(c.Lock(ctx, ref, append(opts, client.TTL(time.Hour))...))
 	}
-	kept, broken, moved := lock("loss/kept"), lock("loss/broken"), lock("loss/moved", client.WithRun("loss-run"))
+	kept, broken, freed := lock("loss/kept"), lock("loss/broken"), lock("loss/freed", client.WithRun("loss-run"))
 	elsewhere(t, "POST", "/v1/locks/break", api.LockBreak{Ref: "loss/broken", Token: broken.Token(), Reason: "a test"})
 	if err := ended(t, broken); !errors.Is(err, client.ErrTaken) {
 		t.Errorf("broken: %v", err)
 	}
-	elsewhere(t, "POST", "/v1/locks/acquire",
-		api.LockAcquire{Ref: "loss/moved", RunID: "loss-run", TTL: api.Duration(time.Second)})
-	if err := ended(t, moved); !errors.Is(err, client.ErrTaken) {
-		t.Errorf("moved: %v", err)
+	elsewhere(t, "POST", "/v1/locks/release", api.LockRelease{Ref: "loss/freed", RunID: "loss-run", Token: freed.Token()})
+	if err := ended(t, freed); !errors.Is(err, client.ErrTaken) {
+		t.Errorf("freed: %v", err)
 	}
 	if err := kept.Err(); err != nil {
 		t.Errorf("kept: %v", err)
@@ -230,7 +229,7 @@ func TestANodeReportsLossesOverTheStream(t *testing.T) {
 	if err := ended(t, kept); !errors.Is(err, client.ErrSessionEnded) {
 		t.Errorf("closed: %v", err)
 	}
-	for _, g := range []*client.Guard{kept, broken, moved} {
+	for _, g := range []*client.Guard{kept, broken, freed} {
 		_ = g.Release(ctx)
 	}
 }
