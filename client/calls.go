@@ -389,9 +389,18 @@ func (c *Client) RunGet(ctx context.Context, run string, opts ...ReadOption) (*a
 // RunRelease releases everything that a run holds, and withdraws its waiting request. It fails with ErrNotHeld if
 // the run holds or waits in a session of another client (rule 32).
 func (c *Client) RunRelease(ctx context.Context, run string) (*api.ReleasedCount, error) {
+	return c.RunReleaseIn(ctx, run, "")
+}
+
+// RunReleaseIn is RunRelease for a run whose session was opened by another Client. session may be empty.
+func (c *Client) RunReleaseIn(ctx context.Context, run, session string) (*api.ReleasedCount, error) {
+	query := url.Values{"run_id": {run}}
+	if session != "" {
+		query.Set("session", session)
+	}
 	takes := func(api.NamedHold) bool { return true }
 	return changeRun(ctx, c, run, anyName, takes, func() (*api.ReleasedCount, error) {
-		return remove[api.ReleasedCount](ctx, c, "/v1/runs?"+url.Values{"run_id": {run}}.Encode())
+		return remove[api.ReleasedCount](ctx, c, "/v1/runs?"+query.Encode())
 	})
 }
 
