@@ -45,7 +45,7 @@ func acquireFlags() []acquireFlag {
 	w := []string{"w"}
 	return []acquireFlag{
 		{inRun, &cli.StringFlag{Name: "run-id", DefaultText: "a new one",
-			Usage: "hold the lock as run `ID`, and take over any hold that it has there"}},
+			Usage: "hold the lock as run `ID`, as for a retry; waits while another process with that ID has the lock"}},
 		{inHold, &cli.StringFlag{Name: "run-id", DefaultText: "a new one",
 			Usage: "hold it as run `ID`, even if that run already holds it"}},
 		{inKey | inLock, &cli.StringFlag{Name: "run-id",
@@ -290,8 +290,11 @@ func limitOf(c *cli.Context) uint32 { return uint32(min(c.Uint("limit"), math.Ma
 // It returns an error if an outer run holds what the run needs.
 func (a *app) avoidOuterLocks(ctx context.Context, r *request, run string, k locks.Kind) ([]api.LockWant, error) {
 	wants := locks.Wants(r.args, wantedStrength(r.Context))
-	if slices.Contains(a.env.OuterRuns(), run) || whereOf(r.Context) != nil {
-		return wants, nil // a run never waits for itself
+	// The run may ask again for what it holds. Only a job would wait for the "lockctl run" around it (rule 32).
+	waitsForOwnJob := a.env.IsJobOf(run) && r.Duration("wait") > 0 && r.Command.Name != "hold"
+	mayReenter := slices.Contains(a.env.OuterRuns(), run) && !waitsForOwnJob
+	if mayReenter || whereOf(r.Context) != nil {
+		return wants, nil
 	}
 	advice.SayIfGroup(ctx, r.cluster, a.out, r.args, attributesOf(r.Context).Any)
 	found, err := a.env.OuterLocks(ctx, r.cluster, k, wants, limitOf(r.Context))

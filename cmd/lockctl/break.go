@@ -23,12 +23,12 @@ func (a *app) breakCommand() *cli.Command {
 	return &cli.Command{
 		Name: "break", Usage: "take a hold away from its holder, or a waiter out of the queue", ArgsUsage: "NAME",
 		Description: `It shows who holds NAME and then breaks this hold, never a later one: either --token names
-it, or you confirm by typing NAME on the terminal. "lockctl run" notices and stops its command, but
-other holders may continue. So make sure that the holder is dead, or that the resource checks
-tokens. The job is told who broke its lock and why, and "lockctl history" keeps both.
+it, or you confirm by typing NAME on the terminal. "lockctl run" notices and stops its command. If
+the holder has a session, the next one waits until it has let go, for 10s at most. Other holders
+may continue, so make sure that they are dead, or that the resource checks tokens. The job is
+told who broke its lock and why, and "lockctl history" keeps both.
 
-It also unblocks a name that --min-hold has left blocked. Breaking a running job cancels its
---min-hold, so the job can run again. To prevent that, stop the job on its host instead.
+A job's --min-hold stays in effect, unless it has --until-success. A second break unblocks the name.
 
 With --request it takes a waiting request out of the queue instead. "lockctl why" shows the
 numbers. The waiter is told the reason and does not queue again: its lockctl exits with 75.
@@ -163,10 +163,20 @@ func (a *app) sendBreak(
 	}
 	t := &render.Table{Columns: []string{"RESULT", "NAME", "RUN", "TOKEN"}}
 	t.Add(got.Result, n.Name, render.Run(got.RunID), render.Token(got.Token))
-	if slices.ContainsFunc(n.Holders, func(h api.Hold) bool { return h.Token == ask.Token && locks.HasEnded(h) }) {
+	i := slices.IndexFunc(n.Holders, func(h api.Hold) bool { return h.Token == ask.Token })
+	if i < 0 {
+		return a.out.Print(got, t)
+	}
+	if locks.HasEnded(n.Holders[i]) {
 		t.Reword("RESULT", "unblocked")
 	}
-	return a.out.Print(got, t)
+	if err := a.out.Print(got, t); err != nil {
+		return err
+	}
+	for _, note := range advice.AfterBreak(ctx, cluster, n, n.Holders[i]) {
+		a.out.Say("%s", note)
+	}
+	return nil
 }
 
 // breakName completes and sends ask, whose Ref is a name of kind k.

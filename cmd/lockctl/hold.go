@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -69,7 +70,12 @@ func (a *app) hold(ctx context.Context, r *request) error {
 		return err
 	}
 	ask = ask.Selecting(ask.Where)
-	got, err := a.acquirePersistent(ctx, r, ask, isNewRun)
+	var got *api.LockAcquired
+	if isNewRun || ask.Extend {
+		got, err = a.acquirePersistent(ctx, r, ask, isNewRun)
+	} else {
+		got, err = a.holdAsNamedRun(ctx, r, ask)
+	}
 	if err != nil {
 		if !errors.Is(err, client.ErrOutcomeUnknown) && isNewRun {
 			a.forgetRun(ask.RunID)
@@ -80,11 +86,6 @@ func (a *app) hold(ctx context.Context, r *request) error {
 		}
 		return err
 	}
-	if !isNewRun && !ask.Extend { // the run may have held it before
-		if got, err = a.settleEarlierHold(ctx, r, ask, got); err != nil {
-			return err
-		}
-	}
 	if !ask.Extend && ask.Where == nil {
 		check := advice.NameCheck{Kind: locks.Reference, Purpose: advice.ToStop, OwnRun: ask.RunID}
 		a.warnOfNames(ctx, r, check, r.args...)
@@ -94,6 +95,41 @@ func (a *app) hold(ctx context.Context, r *request) error {
 		advice.SayReplacedHold(a.out, extended[l.Ref], l, ask.Reason)
 	}
 	return a.printAcquired(got)
+}
+
+// holdAsNamedRun is acquirePersistent for a run that may have some of the holds already. Those of a job belong to
+// its session, so they can only be extended (rule 32).
+func (a *app) holdAsNamedRun(ctx context.Context, r *request, ask api.LockAcquire) (*api.LockAcquired, error) {
+	holds, err := holdsOfRun(ctx, r.cluster, ask.RunID)
+	if err != nil {
+		return nil, err
+	}
+	rest := ask
+	rest.Refs = slices.DeleteFunc(slices.Clone(ask.Refs), func(want api.LockWant) bool {
+		return ask.Where == nil && isHeldByJob(holds[locks.Clean(want.Ref)], want, ask.Limit)
+	})
+	ofJob := len(ask.Refs) - len(rest.Refs)
+	if ofJob == 0 {
+		got, err := a.acquirePersistent(ctx, r, ask, false)
+		if err != nil {
+			return nil, err
+		}
+		return a.settleEarlierHold(ctx, r, ask, got)
+	}
+	if missing := cmp.Or(int(ask.Any), len(ask.Refs)) - ofJob; missing > 0 {
+		rest.Any = min(ask.Any, uint32(missing))
+		if _, err := a.acquirePersistent(ctx, r, rest, false); err != nil {
+			return nil, err
+		}
+	}
+	return a.outlastJob(ctx, r, ask)
+}
+
+// isHeldByJob reports whether h is in a session, and at least as strong as want with that limit.
+func isHeldByJob(h api.Hold, want api.LockWant, limit uint32) bool {
+	hasMode := h.Mode != api.Shared || want.Mode == api.Shared || h.Limit > 0 && h.Limit <= limit
+	hasScope := h.Scope == api.Tree || want.Scope != api.Tree
+	return h.Session != "" && hasMode && hasScope
 }
 
 // acquirePersistent sends the acquire of a "hold", and says for whom it waits.

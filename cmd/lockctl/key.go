@@ -3,8 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -55,7 +53,7 @@ func (a *app) keyRelease() *cli.Command {
 	return &cli.Command{
 		Name: "release", Usage: "give a key back, or leave its queue", ArgsUsage: "KEY",
 		Description:  `  lockctl key release deploy --run-id "$BUILD_ID"`,
-		Flags:        append([]cli.Flag{runFlag(), tokenFlag(), failureFlag()}, liftFlags()...),
+		Flags:        append([]cli.Flag{runFlag(), sessionFlag(), tokenFlag(), failureFlag()}, liftFlags()...),
 		BashComplete: a.complete(completeNames(locks.Key)),
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
 			if r.IsSet("user") && r.IsSet("failure") {
@@ -69,11 +67,14 @@ func (a *app) keyRelease() *cli.Command {
 				return err
 			}
 			ask := api.KeyRelease{Key: r.args[0], RunID: run, Token: r.Uint64("token"), Failed: outcomeOf(r.Context)}
-			say := a.checkOutcome(ctx, r, advice.Release{Kind: locks.Key, Names: r.args, Run: run})
+			ask.Session = r.String("session")
+			release := advice.Release{Kind: locks.Key, Names: r.args, Run: run, NamesSession: ask.Session != ""}
+			say := a.checkOutcome(ctx, r, release)
 			got, err := r.cluster.KeyRelease(ctx, ask)
 			if err == nil {
 				say(got.Kept)
 			}
+			err = advice.KeyHeldElsewhere(ctx, r.cluster, ask.Key, run, err)
 			return a.liftByToken(ctx, r, locks.Key, run, show(a, keyReleasedTable)(got, err))
 		}),
 	}
@@ -83,12 +84,24 @@ func runFlag() cli.Flag {
 	return &cli.StringFlag{Name: "run-id", Usage: "`ID` of the run that holds it (" + lockenv.Run + ")"}
 }
 
+func sessionFlag() cli.Flag {
+	return &cli.StringFlag{Name: "session", Usage: "`ID` of the session, if the acquire has named one"}
+}
+
+// sessionOf returns --session, or else the session that --export has set for run, or "".
+func (a *app) sessionOf(c *cli.Context, run string) string {
+	if c.String("session") == "" && run == a.env.Get(lockenv.Run) {
+		return a.env.Get(lockenv.Session)
+	}
+	return c.String("session")
+}
+
 func tokenFlag() cli.Flag {
 	return &cli.Uint64Flag{Name: "token", Usage: "change it only if its token is still `N`"}
 }
 
 // needsRun refuses an acquire without a run. LOCKD_RUN_ID is no default: child processes
-// inherit it, and two that have the same run do not exclude each other.
+// inherit it, and two that have the same run exclude each other only if each has a session.
 func needsRun(c *cli.Context) error {
 	return exit.Usagef("%s: which run takes it? Set --run-id to an ID that is different in each execution of your script", c.Command.HelpName)
 }
@@ -103,9 +116,9 @@ func (a *app) holdingRun(c *cli.Context) (string, error) {
 	case run == "":
 		return "", exit.Usagef("%s: which run holds it? Add the --run-id with which your script has acquired it",
 			c.Command.HelpName)
-	case slices.Contains(strings.Split(a.env.Get(lockenv.OuterRuns), "\n"), run):
+	case a.env.IsJobOf(run):
 		return "", exit.Usagef("%s: the \"lockctl run\" around this script holds the lock and releases it at the "+
-			"end. With --run-id %s, this changes it now, and a release stops this script",
+			"end. To downgrade it, or to release a lock that the script has added, add --run-id %s",
 			c.Command.HelpName, render.Pasteable(run))
 	}
 	return run, nil
@@ -117,11 +130,15 @@ func (a *app) notifyAtTerminal(ctx context.Context, r *request, run string) (sto
 		return func() {}
 	}
 	return why.Notify(ctx, a.out.Say, func(ctx context.Context) (text, situation string) {
-		own, err := r.cluster.RunGet(ctx, run, client.Most(1))
-		if err != nil || own.Request == nil {
+		own, err := r.cluster.RunGet(ctx, run, client.Most(render.MaxShown))
+		if err != nil {
 			return "", ""
 		}
-		return why.QueueNotice(ctx, r.cluster, own.Request, render.Name(render.Requested(own.Request, ", ")), "")
+		waiting := locks.RequestIn(ctx, r.cluster, own, r.String("session"))
+		if waiting == nil {
+			return "", ""
+		}
+		return why.QueueNotice(ctx, r.cluster, own, waiting, render.Name(render.Requested(waiting, ", ")), "")
 	})
 }
 

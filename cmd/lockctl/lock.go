@@ -134,12 +134,15 @@ func (a *app) lockRelease() *cli.Command {
 into the environment, with exactly these tokens. Exit code 1 says that one of them was
 lost before. The release records a success. In a clean-up after an error, add --failure.
 
+After an acquire with --session and without --export, name that session or the token. Otherwise a
+second execution with the same run id could release the lock of the first.
+
 With --token and break permission, it also releases another user's kept or persistent hold.
 
   lockctl lock release || echo "the lock was lost earlier"
   lockctl lock release prod/db prod/api --run-id "$BUILD_ID"
   lockctl lock release prod/db --run-id "$BUILD_ID" --failure "the migration failed"`,
-		Flags:        []cli.Flag{runFlag(), tokenFlag(), failureFlag()},
+		Flags:        []cli.Flag{runFlag(), sessionFlag(), tokenFlag(), failureFlag()},
 		BashComplete: a.complete(completeNames(locks.Reference)),
 		Action: a.request(0, api.MaxRefs, func(ctx context.Context, r *request) error {
 			run, err := a.holdingRun(r.Context)
@@ -164,12 +167,10 @@ With --token and break permission, it also releases another user's kept or persi
 	}
 }
 
-// releaseAsScript names the session that --export has set for the run. The cluster counts a success only for a
-// release through the hold's own session (rule 29).
+// releaseAsScript names the script's session. The cluster counts a success only for a release through the hold's own
+// session (rule 29).
 func (a *app) releaseAsScript(ctx context.Context, r *request, ask api.LockRelease) (*api.LockReleased, error) {
-	if ask.RunID == a.env.Get(lockenv.Run) {
-		ask.Session = a.env.Get(lockenv.Session)
-	}
+	ask.Session = a.sessionOf(r.Context, ask.RunID)
 	ask.Failed = outcomeOf(r.Context)
 	release := advice.Release{Kind: locks.Reference, Run: ask.RunID, NamesSession: ask.Session != ""}
 	for _, give := range ask.Refs {

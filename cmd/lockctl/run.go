@@ -66,8 +66,7 @@ If the cluster cannot be reached, or a node has no room for another session, loc
 If the lock is lost, CMD and everything it started, on Linux even daemons, get TERM and then
 KILL, and lockctl exits with 79. If the lease cannot be renewed, they have ended before another
 run can get the lock, even if lockctl itself is stopped or killed. If somebody breaks the
-lock, the next run gets it at once, while CMD is still ending: only the token protects you
-then.
+lock, the next run waits until they have ended, for 10s at most.
 
 Signals to lockctl reach CMD and what it has started, once. With --kill-mode mixed they reach
 CMD alone, which suits a program that stops its own workers. After TERM, Ctrl-C or a hang-up,

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/urfave/cli/v2"
@@ -32,7 +33,7 @@ func (a *app) runsShow() *cli.Command {
 			}
 			if got.Hidden {
 				a.out.Say("the run also holds or wants names that you may not read")
-			} else if len(got.Holds) == 0 && got.Request == nil && a.out.Format == render.FormatTable {
+			} else if len(got.Holds) == 0 && got.Request == nil && len(got.Duplicates) == 0 && a.out.Format == render.FormatTable {
 				a.out.Say("the user %s has no run %s that holds or waits; for another user's run, add --user",
 					cmp.Or(got.User, api.UserNobody), render.Name(r.args[0]))
 			}
@@ -45,19 +46,31 @@ func (a *app) runsRelease() *cli.Command {
 	return &cli.Command{
 		Name: "release", Usage: "release everything that one of your runs holds, and cancel its requests",
 		ArgsUsage: "RUN",
-		Description: `It records neither a success nor a failure.
+		Description: `It records neither a success nor a failure. It releases nothing while the run holds or waits in a
+session of another process, such as "lockctl run". If that process has exited, close its session.
 
   lockctl runs release "$BUILD_ID"`,
+		Flags:        []cli.Flag{sessionFlag()},
 		BashComplete: a.complete(completeRuns),
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
 			hadJob := holdsInSession(ctx, r.cluster, r.args[0])
-			got, err := r.cluster.RunRelease(ctx, r.args[0])
+			got, err := a.releaseRun(ctx, r, r.args[0])
 			if err == nil && hadJob {
 				a.sayNoOutcome("run " + r.args[0])
 			}
 			return show(a, releasedTable("RUN", r.args[0]))(got, err)
 		}),
 	}
+}
+
+// releaseRun names the script's session only after a refusal. An exported session may have ended, and below level 6
+// no release needs one.
+func (a *app) releaseRun(ctx context.Context, r *request, run string) (*api.ReleasedCount, error) {
+	got, err := r.cluster.RunRelease(ctx, run)
+	if session := a.sessionOf(r.Context, run); session != "" && errors.Is(err, client.ErrNotHeld) {
+		got, err = r.cluster.RunReleaseIn(ctx, run, session)
+	}
+	return got, advice.RunElsewhere(ctx, r.cluster, run, err)
 }
 
 // holdsInSession reports whether run is known to hold a lock in a session, as a job does.

@@ -108,11 +108,17 @@ func runTable(run *api.RunState) *render.Table {
 			render.OptionalSpan(h.ExpiresInMS), render.Client(h.Client), h.Reason, render.Slot(h.Hold),
 			render.Limit(h.Limit), render.Time(h.EndsAt), render.OptionalSpan(h.LastHeardMS), "", "")
 	}
-	if r := run.Request; r != nil {
+	addRequest := func(r *api.RunRequest, isDuplicate bool) {
 		pool := render.Pool(api.Wait{Attributes: r.Attributes, PoolSize: len(r.Refs), Parked: r.Parked})
 		t.Add("waits", strings.Join(locks.Requested(r), " "), "", "", render.Span(r.WaitedMS), "",
-			render.Client(r.Client), render.Behind(r.Blockers),
+			render.Client(r.Client), render.WaitsBehind(api.Wait{Blockers: r.Blockers, SameRun: isDuplicate}),
 			"", render.Limit(r.Limit), "", "", pool, render.Token(r.Request))
+	}
+	if run.Request != nil {
+		addRequest(run.Request, false)
+	}
+	for _, r := range run.Duplicates {
+		addRequest(&r, true)
 	}
 	return t
 }

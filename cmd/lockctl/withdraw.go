@@ -14,6 +14,7 @@ import (
 	"lockd/api"
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/supervise"
 	"lockd/internal/chans"
 )
@@ -111,14 +112,17 @@ func (q *acquisition) withdrawDuring(call context.Context) {
 
 func (q *acquisition) withdraw(ctx context.Context) error {
 	state, err := q.cluster.RunGet(ctx, q.run, client.Most(1))
-	if err != nil || state.Request == nil {
+	if err != nil {
 		return err
 	}
-	waiting := state.Request
+	waiting := locks.RequestIn(ctx, q.cluster, state, q.String("session"))
+	if waiting == nil {
+		return nil
+	}
 	if waiting.Key != "" {
 		return q.releaseKey(ctx, waiting.Key)
 	}
-	ask := api.LockRelease{RunID: q.run, Withdraw: true}
+	ask := api.LockRelease{RunID: q.run, Session: q.String("session"), Withdraw: true}
 	for _, want := range waiting.Refs {
 		ask.Refs = append(ask.Refs, api.LockGive{Ref: want.Ref})
 	}
@@ -136,9 +140,8 @@ func (q *acquisition) giveBack(ctx context.Context, granted []api.Name) bool {
 	ask := api.LockRelease{RunID: q.run, Session: q.String("session"), Failed: unfinished}
 	var err error
 	for _, name := range granted {
-		isOfName := func(h api.NamedHold) bool { return h.Key == name.Key && h.Ref == name.Ref }
 		switch {
-		case slices.ContainsFunc(q.heldBefore.Holds, isOfName):
+		case q.isEarlierHold(ctx, name):
 		case name.Key != "":
 			err = q.releaseKey(ctx, name.Key)
 		default:
@@ -149,6 +152,18 @@ func (q *acquisition) giveBack(ctx context.Context, granted []api.Name) bool {
 		_, err = q.cluster.LockRelease(ctx, ask)
 	}
 	return err == nil || errors.Is(err, client.ErrNotHeld)
+}
+
+// isEarlierHold reports whether the run has held name since before the acquire. A duplicate gets a hold of its own,
+// after the earlier one has ended (rule 32).
+func (q *acquisition) isEarlierHold(ctx context.Context, name api.Name) bool {
+	i := slices.IndexFunc(q.heldBefore.Holds, func(h api.NamedHold) bool { return h.Key == name.Key && h.Ref == name.Ref })
+	if i < 0 {
+		return false
+	}
+	kind, text := locks.Split(name)
+	ending, hasEnded := kind.Ending(ctx, q.cluster, text, q.heldBefore.Holds[i].Token)
+	return !hasEnded || ending.End == api.WasReplaced
 }
 
 // releaseKey withdraws the request for key, or releases it if it has just been granted.

@@ -16,7 +16,8 @@ import (
 	"lockd/test/real"
 )
 
-// A proxy delays the acquire until lockctl has handled the signal, so that the grant comes too late.
+// A proxy delays the acquire until lockctl has handled the signal, so that the grant comes too late. The run
+// holds "old" all the time, and releases "ended" meanwhile, as the first of two duplicates does.
 func TestAnAcquireThatIsGrantedAfterItsSignalIsGivenBack(t *testing.T) {
 	cluster := real.Start(t, binaries, 1)
 	node, err := url.Parse(cluster.URLs())
@@ -38,15 +39,16 @@ func TestAnAcquireThatIsGrantedAfterItsSignalIsGivenBack(t *testing.T) {
 	}))
 	defer proxy.Close()
 	defer pass()
-	runSteps(t, cluster, shellSteps("lockctl resource set new >log; lockctl lock acquire old --run-id job >log"))
+	runSteps(t, cluster, shellSteps("lockctl resource set new >log; lockctl lock acquire old ended --run-id job >log"))
 
 	acquire := exec.CommandContext(t.Context(), binaries.Lockctl(),
-		strings.Fields("lock acquire old new --run-id job --ttl 30m --wait 1h --timeout 1m --addr "+proxy.URL)...)
+		strings.Fields("lock acquire old ended new --run-id job --ttl 30m --wait 1h --timeout 1m --addr "+proxy.URL)...)
 	exited, err := real.Spawn(acquire)
 	if err != nil {
 		t.Fatal(err)
 	}
 	real.Await(t, time.Minute, "the acquire is sent", isDelayed.Load)
+	runSteps(t, cluster, shellSteps("lockctl lock release ended --run-id job >log"))
 	if err := acquire.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
@@ -57,5 +59,5 @@ func TestAnAcquireThatIsGrantedAfterItsSignalIsGivenBack(t *testing.T) {
 	runSteps(t, cluster, shellCheck(`
 		lockctl history new -o plain | grep -c released
 		lockctl resource list -o json | grep -c succeeded_at
-		for name in new old; do lockctl run -n $name -- true 2>log; echo $name $?; done`, "1\n0\nnew 0\nold 75"))
+		for name in new ended old; do lockctl run -n $name -- true 2>log; echo $name $?; done`, "1\n0\nnew 0\nended 0\nold 75"))
 }

@@ -36,6 +36,9 @@ func Occupied(ctx context.Context, cluster *client.Client, err error) error {
 	}
 	p := &refused.Problem
 	text := cmp.Or(refusal.Style{Local: true}.Occupied(p), p.Detail)
+	if p.SameRun {
+		return &explainedError{err, string(p.Code) + ": " + text + sentences([]string{SameRunRemedy})}
+	}
 	if len(p.Conflicts) > 0 && len(p.Conflicts[0].Holders)+len(p.Conflicts[0].Freezes) == 0 {
 		text += queueHint(ctx, cluster, p.Conflicts[0].Ref)
 	}
@@ -78,7 +81,7 @@ func queueHint(ctx context.Context, cluster *client.Client, ref string) string {
 	if err != nil {
 		return ""
 	}
-	if above := state.WaitingAbove; len(above) > 0 {
+	if above := slices.DeleteFunc(state.WaitingAbove, func(w api.NamedWait) bool { return w.SameRun }); len(above) > 0 {
 		return fmt.Sprintf("\nIt is below the tree %s, for which run %s is queued ahead of you",
 			render.Name(above[0].Ref), above[0].RunID)
 	}
@@ -147,6 +150,8 @@ func whyKept(ctx context.Context, cluster *client.Client, run string, give api.L
 	switch {
 	case !slices.Contains(p.Refs, state.Ref):
 		return "a run releases everything that you name or nothing, so " + run + " still has it"
+	case p.SameRun:
+		return heldElsewhere(locks.OfLock(state), run)
 	case err != nil:
 		return "run " + run + " does not hold it"
 	case slices.ContainsFunc(state.Holders, hasOtherToken) && give.Token != 0:

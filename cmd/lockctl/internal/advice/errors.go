@@ -133,7 +133,7 @@ const releaseStep = "`lockctl runs show RUN` lists what a run holds and waits fo
 
 // nextSteps names the commands for the refusals whose detail only describes them.
 var nextSteps = map[api.Code]string{
-	api.CodeDeadlock:        releaseStep,
+	api.CodeDeadlock:        "To avoid a cycle, take locks in the same order everywhere. " + releaseStep,
 	api.CodeAlreadyWaiting:  releaseStep,
 	api.CodeLimitMismatch:   releaseStep,
 	api.CodeSessionNotFound: "`lockctl session open --ttl DURATION` opens a new session",

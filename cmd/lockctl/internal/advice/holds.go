@@ -64,7 +64,7 @@ func SayPrevious(out *render.Printer, name string, g api.Grant) {
 	}
 }
 
-// WhyTaken says who has broken one of the holds with tokens on names, and why, or that one was taken over.
+// WhyTaken says who has broken one of the holds with tokens on names, and why.
 // It is empty if they have ended in another way, or if the cluster does not tell in time.
 func WhyTaken(ctx context.Context, cluster *client.Client, k locks.Kind, names []string, tokens []uint64) string {
 	ctx, cancel := context.WithTimeout(ctx, lookupTime)
@@ -72,12 +72,6 @@ func WhyTaken(ctx context.Context, cluster *client.Client, k locks.Kind, names [
 	for i, name := range names {
 		if e, found := k.Break(ctx, cluster, name, tokens[i]); found {
 			return render.Name(name) + " was " + render.Taken(e)
-		}
-	}
-	for i, name := range names {
-		e, found := k.Ending(ctx, cluster, name, tokens[i])
-		if found && e.End == api.WasReplaced {
-			return "another process with the same run id has taken over " + render.Name(name)
 		}
 	}
 	return ""

@@ -81,7 +81,7 @@ func Indented(lines []string) string {
 	return render.JoinFunc(lines, "", func(line string) string { return "\n  " + line })
 }
 
-// notesOn returns what a person must know about the min-hold or the lock delay of h.
+// notesOn returns what a person must know about what keeps the name of h blocked, now or after its job.
 func notesOn(ctx context.Context, cluster *client.Client, h api.NamedHold) (notes []string) {
 	hasMinHold := !h.MinHoldUntil.IsZero()
 	blocks := "its min-hold keeps the name blocked until " + render.Time(h.MinHoldUntil)
@@ -95,12 +95,17 @@ func notesOn(ctx context.Context, cluster *client.Client, h api.NamedHold) (note
 		return []string{"when run " + h.RunID + " ends, " + blocks}
 	}
 	n := entryOf(h)
-	if e, found := n.Kind.Ending(ctx, cluster, n.Name, h.Token); found {
+	if e, found := n.Kind.LastEnding(ctx, cluster, n.Name, h.Hold); found {
 		notes = append(notes,
 			fmt.Sprintf("the last run of %s, %s, %s", render.Name(n.Name), e.RunID, render.LastRun(h.Hold, e)))
 	}
+	if h.StoppingRunID != "" {
+		notes = append(notes, render.Stopping(h.Hold)+", and no command shortens that")
+	} else if !hasMinHold {
+		notes = append(notes, "a lock delay expires within a minute, and no command shortens it")
+	}
 	if !hasMinHold {
-		return append(notes, "a lock delay expires within a minute, and no command shortens it")
+		return notes
 	}
 	return append(notes, "if you unblock it, a run without "+MinHoldFlags(h.Hold)+
 		" then leaves the name free, so a later attempt repeats the job")
@@ -113,25 +118,4 @@ func MinHoldFlags(h api.Hold) string {
 		flags += " --until-success"
 	}
 	return flags
-}
-
-// BeforeBreak says what a person must know about the min-hold or the lock delay of h, before it is broken.
-func BeforeBreak(ctx context.Context, cluster *client.Client, n *locks.Entry, h api.Hold) (notes []string) {
-	if runsAtMostOnce(h) {
-		return []string{fmt.Sprintf(
-			"warning: breaking run %s also cancels its --min-hold, so the job can run again before %s",
-			h.RunID, render.Time(h.MinHoldUntil))}
-	}
-	if !locks.HasEnded(h) {
-		return nil
-	}
-	notes = notesOn(ctx, cluster, n.Kind.Named(n.Name, h))
-	if h.MinHoldUntil.IsZero() {
-		return notes
-	}
-	effect := "once it is unblocked, the job can run again"
-	if n.WaiterCount > 0 {
-		effect += ". A waiting run starts at once"
-	}
-	return slices.Insert(notes, len(notes)-1, effect)
 }

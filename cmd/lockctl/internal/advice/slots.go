@@ -37,7 +37,7 @@ func BlockedSlots(n *locks.Entry, wanted uint32) string {
 		}
 	}
 	for _, w := range n.Waiters {
-		isInQueue := !w.Parked && w.Where == nil && len(w.FrozenBy) == 0
+		isInQueue := !w.Parked && !w.SameRun && w.Where == nil && len(w.FrozenBy) == 0
 		if isInQueue && blocks(w.Mode, w.Limit) && !isFull(highest) {
 			return describe(w.RunID, "waits for", w.Limit)
 		}

@@ -53,7 +53,7 @@ func holdSteps(n *locks.Entry, h api.Hold) []Step {
 	case locks.HasEnded(h) && hasMinHold:
 		const effect = "unblock it now, so that the job can run again"
 		return []Step{{takeAway.Command, effect, "with break permission, this unblocks it"}}
-	case locks.HasEnded(h): // no command shortens a lock delay
+	case locks.HasEnded(h): // no command shortens a lock delay, or the wait for a broken job
 		return nil
 	case hasMinHold: // the token outlasts the job, and would then unblock the name. Without it, break asks
 		takeAway.Command = render.Command("break "+n.Kind.Flag(), n.Name, "--reason", "WHY")
@@ -62,16 +62,12 @@ func holdSteps(n *locks.Entry, h api.Hold) []Step {
 	if h.Scope == api.Tree {
 		what = "the whole tree"
 	}
-	cancels := ""
-	if runsAtMostOnce(h) {
-		cancels = "; this cancels its min-hold, so the job can run again"
-	}
 	if !locks.IsAtWork(h) {
-		takeAway.Effect = "take " + what + " away from " + h.RunID + " instead, which counts as a loss" + cancels
+		takeAway.Effect = "take " + what + " away from " + h.RunID + " instead, which counts as a loss"
 		return []Step{persistentStep(n, h), takeAway}
 	}
 	takeAway.lead = "if run " + h.RunID + " hangs, stop it on its host. As a last resort, with break permission"
-	takeAway.Effect = "take " + what + " away: " + h.RunID + " stops halfway, and the next may overlap it" + cancels
+	takeAway.Effect = "take " + what + " away: " + h.RunID + " stops halfway"
 	return []Step{takeAway}
 }
 
@@ -104,11 +100,6 @@ func (w InTheWay) Lines() (lines []string) {
 func entryOf(h api.NamedHold) *locks.Entry {
 	kind, name := locks.Split(api.Name{Key: h.Key, Ref: h.Ref})
 	return &locks.Entry{Kind: kind, Name: name}
-}
-
-// runsAtMostOnce reports whether a hold would keep its name blocked however its job ends. A break cancels that.
-func runsAtMostOnce(h api.Hold) bool {
-	return !locks.HasEnded(h) && !h.MinHoldUntil.IsZero() && !h.UntilSuccess
 }
 
 // ReleaseCommand returns the command that releases h, and no later hold of that run.

@@ -24,6 +24,11 @@ import (
 // OuterRuns returns the runs under whose locks this process was started.
 func (env Env) OuterRuns() []string { return env.inherited(OuterRuns, Run) }
 
+// IsJobOf reports whether this process was started by a "lockctl run" that holds its locks as run.
+func (env Env) IsJobOf(run string) bool {
+	return slices.Contains(strings.Split(env.Get(OuterRuns), "\n"), run)
+}
+
 // maxNesting is how many outer runs the cluster follows (rule 28).
 const maxNesting = 8
 

@@ -7,18 +7,29 @@ import (
 	"lockd/cmd/lockctl/internal/locks"
 )
 
-// A hold without a run has ended, and keeps its name blocked for its min-hold or a lock delay. People read
-// "blocked" for that state. "-o plain" has the older words, because scripts compare them.
+// A hold without a run has ended, and keeps its name blocked for its min-hold, a break or a lock delay.
+// People read "blocked" for that state. "-o plain" has the older words, because scripts compare them.
 
 // Blocked says for how long a hold that has ended keeps its name blocked, and why.
 func Blocked(h api.Hold) string { return words.Blocked(&h) }
 
 // BlockedInBrief is Blocked for a cell. A min-hold lasts a day at most, so it needs no date.
 func BlockedInBrief(h api.Hold) string {
-	if h.MinHoldUntil.IsZero() {
-		return "blocked by a lock delay"
+	switch {
+	case !h.MinHoldUntil.IsZero():
+		return "blocked until " + h.MinHoldUntil.Local().Format(time.TimeOnly)
+	case h.StoppingRunID != "":
+		return "blocked until " + h.StoppingRunID + " stops"
 	}
-	return "blocked until " + h.MinHoldUntil.Local().Format(time.TimeOnly)
+	return "blocked by a lock delay"
+}
+
+// Stopping says for which job a name waits after a break. It is empty if there is none.
+func Stopping(h api.Hold) string {
+	if h.StoppingRunID == "" {
+		return ""
+	}
+	return "run " + h.StoppingRunID + " may still be at work; the cluster waits for it, for up to 10s after the break"
 }
 
 // RewordIfBlocked makes the last row of t look finished if its hold h has ended.

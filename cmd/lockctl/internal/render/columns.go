@@ -39,7 +39,7 @@ var columns = []column{
 		hold: func(h api.Hold) any { return Client(h.Client) },
 		wait: func(w api.Wait) any { return Client(w.Client) }},
 	{header: "REASON", shrink: 1,
-		hold: func(h api.Hold) any { return Reason(h) }, wait: func(w api.Wait) any { return Behind(w.Blockers) }},
+		hold: func(h api.Hold) any { return Reason(h) }, wait: func(w api.Wait) any { return WaitsBehind(w) }},
 	{header: "USER", optional: true,
 		hold: func(h api.Hold) any { return h.User }, wait: func(w api.Wait) any { return w.User }},
 	{header: "SLOT", optional: true, hold: func(h api.Hold) any { return Slot(h) }},

@@ -103,6 +103,14 @@ func Behind(b api.Blockers) string {
 	return text
 }
 
+// WaitsBehind is Behind for the request w, which may be a duplicate.
+func WaitsBehind(w api.Wait) string {
+	if w.SameRun {
+		return "behind the same run elsewhere"
+	}
+	return Behind(w.Blockers)
+}
+
 // Hold says in one line who holds, since when, where and why.
 func Hold(h api.Hold) string { return words.Hold(&h) }
 

@@ -43,6 +43,7 @@ type execution struct {
 	parent *supervise.Caller
 	// mustExpire says that the session must not be closed: lockctl has waited long enough, or a failure may not
 	// have reached the cluster. Closing would then release a lock that is to be kept, and its expiry keeps it.
+	// Or a part of the job cannot be stopped, and closing would tell the cluster that it has (rule 33).
 	mustExpire bool
 	// isUnreleased says that the release has failed, and that the user knows.
 	isUnreleased bool
@@ -203,14 +204,15 @@ func (x *execution) runLocked(ctx context.Context, process *supervise.Process) e
 	survivors := x.stop(process, why)
 	process.Dismiss()
 	x.explaining.Wait()
-	if survivors != "" || why == lockLost {
-		x.giveUp(ctx)
-	}
 	if survivors != "" {
+		x.mustExpire = true
 		x.status.lost(x.guard.Err())
 		x.sayLoss("the lock was lost", x.guard.Err(),
 			"lockctl cannot stop these, and they keep running without the lock: "+survivors)
 		return exit.Silent(exit.Lost)
+	}
+	if why == lockLost {
+		x.giveUp(ctx)
 	}
 	outcome := process.Outcome()
 	code, margin := outcome.ExitCode(), x.guard.Lease()+outcome.SinceEnd()

@@ -127,7 +127,8 @@ func (x *execution) abandon(ctx context.Context) {
 	x.status.released()
 }
 
-// giveUp tells the cluster of the failure after a loss, because the run may still hold some of its names.
+// giveUp tells the cluster that the job has stopped after a loss. The next holder of a broken name waits for that, and
+// the run may still hold other names.
 func (x *execution) giveUp(ctx context.Context) {
 	ctx, cancel := forCleanup(ctx, DefaultTimeout, maxCleanupTime)
 	defer cancel()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"time"
 
@@ -126,11 +127,11 @@ func (x *execution) sayWaiting(format string, args ...any) {
 // only time has passed.
 func (x *execution) notice(ctx context.Context) (text, situation string) {
 	names := render.Name(render.Wanted(x.Names, x.AnyOf, ", "))
-	own, err := x.cluster.RunGet(ctx, x.RunID, client.Most(1))
+	own, err := x.cluster.RunGet(ctx, x.RunID, client.Most(render.MaxShown))
 	if err != nil {
 		return fmt.Sprintf("waiting for %s: the cluster does not answer at the moment", names), "no answer"
 	}
-	r := own.Request
+	r := locks.RequestOf(own, isOfThisProcess)
 	if r == nil {
 		return "", "" // granted just now, or not in the queue yet
 	}
@@ -141,5 +142,11 @@ func (x *execution) notice(ctx context.Context) (text, situation string) {
 	if x.WaitForever && x.Timeout != DefaultTimeout {
 		note = ". --timeout does not limit this: --wait does"
 	}
-	return why.QueueNotice(ctx, x.cluster, r, names, note)
+	return why.QueueNotice(ctx, x.cluster, own, r, names, note)
+}
+
+// isOfThisProcess recognises the request by its client, because the session is not known before the grant.
+func isOfThisProcess(r api.RunRequest) bool {
+	host, _ := os.Hostname() // the client then sends none either
+	return r.Client.PID == uint32(os.Getpid()) && r.Client.Host == host
 }

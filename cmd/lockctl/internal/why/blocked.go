@@ -11,8 +11,8 @@ import (
 	"lockd/cmd/lockctl/internal/render"
 )
 
-// This file explains the holds that have ended, and keep their name blocked for a min-hold or a lock delay. They
-// belong to no run, so no request lists them among its blockers.
+// This file explains the holds that have ended, and keep their name blocked for a min-hold, a break or a lock delay.
+// They belong to no run, so no request lists them among its blockers.
 
 // findEndings reads how the last holds have ended, unless each hold in the way has a run. It leaves out what it
 // cannot read.
@@ -26,7 +26,7 @@ func (e *Explanation) findEndings(ctx context.Context, r reader) {
 		if !locks.HasEnded(h.Hold) {
 			continue
 		}
-		if ending, found := locks.Reference.Ending(ctx, r.cluster, h.Ref, h.Token, r.options...); found {
+		if ending, found := locks.Reference.LastEnding(ctx, r.cluster, h.Ref, h.Hold, r.options...); found {
 			e.endings = append(e.endings, ending)
 		}
 	}
@@ -34,7 +34,7 @@ func (e *Explanation) findEndings(ctx context.Context, r reader) {
 
 // lastRun names the run of a hold that has ended, and says how. It is empty if the history does not have it.
 func (e *Explanation) lastRun(h api.Hold) string {
-	i := slices.IndexFunc(e.endings, func(ending api.Ending) bool { return ending.Token == h.Token })
+	i := slices.IndexFunc(e.endings, func(ending api.Ending) bool { return locks.IsEndingOf(ending, h) })
 	if i < 0 {
 		return ""
 	}
@@ -58,7 +58,7 @@ func (e *Explanation) blockedFacts(h api.Hold) [][2]string {
 	return [][2]string{
 		{"last run", e.lastRun(h)}, {"user", h.User}, {"token", fmt.Sprint(h.Token)}, {"slot", render.Slot(h)},
 		{"host", h.Client.Host}, {"program", h.Client.Name}, {"started", render.Time(h.AcquiredAt)},
-		{"reason", h.Reason}, {"blocked", render.Blocked(h)},
+		{"reason", h.Reason}, {"blocked", render.Blocked(h)}, {"stopping", render.Stopping(h)},
 	}
 }
 

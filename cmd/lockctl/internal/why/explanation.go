@@ -23,7 +23,7 @@ type Explanation struct {
 	// Either Key or Lock is the name as the API answers it.
 	Key  *api.KeyState  `json:"key,omitempty"`
 	Lock *api.LockState `json:"lock,omitempty"`
-	// State is free, held, delayed (by a lock delay or min_hold), frozen, covered (by a tree lock above) or
+	// State is free, held, delayed (by a break, a lock delay or min_hold), frozen, covered (by a tree lock above) or
 	// queued (not held, but others wait before you). Until a restored cluster grants locks, its free names are frozen.
 	State string `json:"state"`
 	// Above lists requests for a whole tree above the reference. New requests below
@@ -44,8 +44,6 @@ type Explanation struct {
 	// Next lists what you can do.
 	Next []advice.Step `json:"next"`
 
-	// nested are the waiting runs of a Circle that passes through nested runs.
-	nested []*api.RunState
 	// endings say how the last holds of the name, and those that block it from above, have ended.
 	endings []api.Ending
 	// restored is the status of a restored cluster that grants nothing yet, or nil.
@@ -87,7 +85,7 @@ func Explain(
 	case *api.LockState:
 		e.Lock = answer
 		for _, w := range answer.WaitingAbove {
-			if !w.Parked && len(w.FrozenBy) == 0 {
+			if !w.Parked && !w.SameRun && len(w.FrozenBy) == 0 {
 				e.Above = append(e.Above, TreeRequest{Ref: w.Ref, User: w.User, RunID: w.RunID})
 			}
 		}
@@ -114,9 +112,6 @@ func Explain(
 	}
 	e.findEndings(ctx, r)
 	e.Circle = findCircle(e.Runs)
-	if e.Circle == nil {
-		e.findNestedCircle(ctx, r)
-	}
 	e.restored = advice.Restored(ctx, r.cluster)
 	if e.restored != nil && e.State == "free" {
 		e.State = "frozen"
@@ -139,7 +134,7 @@ func (e *Explanation) isBlockedOnlyByRestore() bool {
 // isInTheWay reports whether a request keeps later ones from a name that is not frozen.
 func isInTheWay(w api.Wait) bool {
 	isFrozen := len(w.FrozenBy) > 0 && w.Any == 0
-	return !w.Parked && !isFrozen && w.Where == nil
+	return !w.Parked && !w.SameRun && !isFrozen && w.Where == nil
 }
 
 // findRuns reads the runs that a new request would wait for, the runs that they wait
@@ -191,22 +186,21 @@ func findRun(runs []*api.RunState, id runKey) *api.RunState {
 // findCircle finds runs that wait for each other. The cluster refuses a request that
 // would deadlock, except when it is about a slot of a name with a limit, or about a pool.
 func findCircle(runs []*api.RunState) (ids []string) {
-	blockers := func(run *api.RunState) []runKey { return awaited(run, nil) }
-	for _, run := range findPath(runs, blockers) {
+	for _, run := range findPath(runs) {
 		ids = append(ids, run.id)
 	}
 	return ids
 }
 
-// findPath returns a path along waitsFor from one of runs back to itself, or nil.
-func findPath(runs []*api.RunState, waitsFor func(*api.RunState) []runKey) []runKey {
+// findPath returns a path along the blockers from one of runs back to itself, or nil.
+func findPath(runs []*api.RunState) []runKey {
 	var visit func(path []runKey, visited map[runKey]bool) []runKey
 	visit = func(path []runKey, visited map[runKey]bool) []runKey {
 		run := findRun(runs, path[len(path)-1])
-		if run == nil {
+		if run == nil || run.Request == nil {
 			return nil
 		}
-		for _, next := range waitsFor(run) {
+		for _, next := range blockingRuns(run.Request.Blockers) {
 			if next == path[0] {
 				return append(path, next)
 			}

@@ -58,8 +58,8 @@ func (e *Explanation) inTheWay() advice.InTheWay {
 	if len(e.Waiters) > 0 {
 		w.Ahead = e.Waiters[0]
 	}
-	if len(e.Waiters) > 1 {
-		w.Behind = e.Waiters[len(e.Waiters)-1]
+	if queue := e.queue(); len(queue) > 1 {
+		w.Behind = queue[len(queue)-1]
 	}
 	return w
 }

@@ -44,9 +44,12 @@ func Notify(ctx context.Context, say func(string, ...any), notice func(context.C
 	}
 }
 
-// QueueNotice is the notice of the request r, which waits for names. note continues its first line, or is empty.
-func QueueNotice(ctx context.Context, cluster *client.Client, r *api.RunRequest, names, note string,
+// QueueNotice is the notice of the request r of run, which waits for names. note continues its first line, or is empty.
+func QueueNotice(ctx context.Context, cluster *client.Client, run *api.RunState, r *api.RunRequest, names, note string,
 ) (text, situation string) {
+	if r != run.Request {
+		return duplicateNotice(run, r, names, note)
+	}
 	lines, situation := obstacles(ctx, cluster, r)
 	if r.Position > 1 && wentAhead(r.Attributes, r.PromotedBy, r.Reason) == "" {
 		n := &locks.Entry{Kind: kindOf(r), Name: locks.Requested(r)[0]}
@@ -59,12 +62,19 @@ func QueueNotice(ctx context.Context, cluster *client.Client, r *api.RunRequest,
 // HoldNotice is the notice of a "hold" that waits as run. A person who wants to stop work must learn how much
 // of it is going to run before the hold.
 func HoldNotice(ctx context.Context, cluster *client.Client, run string) (text, situation string) {
-	own, err := cluster.RunGet(ctx, run, client.Most(1))
-	if err != nil || own.Request == nil {
+	own, err := cluster.RunGet(ctx, run, client.Most(render.MaxShown))
+	if err != nil {
 		return "", ""
 	}
-	r := own.Request
-	text = "waiting for " + render.Name(render.Requested(r, ", "))
+	r := locks.RequestIn(ctx, cluster, own, "")
+	if r == nil {
+		return "", ""
+	}
+	names := render.Name(render.Requested(r, ", "))
+	if r != own.Request {
+		return duplicateNotice(own, r, names, "")
+	}
+	text = "waiting for " + names
 	count, isPart := countAhead(ctx, cluster, r)
 	if count > 0 && wentAhead(r.Attributes, r.PromotedBy, r.Reason) == "" {
 		behind := fmt.Sprintf("%d waiting requests, which run", count)
@@ -88,7 +98,7 @@ func countAhead(ctx context.Context, cluster *client.Client, r *api.RunRequest) 
 		add := func(waiters ...api.Wait) {
 			for _, w := range waiters {
 				competes := want.Mode != api.Shared || w.Mode != api.Shared || max(w.Limit, r.Limit) > 1
-				if competes && w.Request < r.Request && !w.Parked {
+				if competes && w.Request < r.Request && !w.Parked && !w.SameRun {
 					ahead[w.Request] = true
 				}
 			}

@@ -56,6 +56,7 @@ func (e *Explanation) Text(on render.Screen) string {
 	if slots := advice.BlockedSlots(e.Entry, 0); slots != "" {
 		section("Different limits", []string{slots})
 	}
+	section("The same run twice", e.duplicateLines())
 	section("Ahead of the others", e.aheadLines())
 	section("Waiting builds", e.buildLines())
 	section("Waiting for a pool", e.poolWaiterLines())
@@ -64,7 +65,7 @@ func (e *Explanation) Text(on render.Screen) string {
 	if len(e.Circle) > 0 {
 		circle := strings.Join(e.Circle, " -> ") +
 			" wait for each other: none can continue until another run releases a lock"
-		section("Circle", append([]string{circle}, e.nestedLines()...))
+		section("Circle", []string{circle})
 	}
 	longest := 0
 	for _, s := range e.Next {
@@ -173,7 +174,7 @@ func minHoldText(h api.Hold) string {
 	case h.UntilSuccess:
 		return "a success blocks the name until " + render.Time(h.MinHoldUntil)
 	}
-	return "the name stays blocked until " + render.Time(h.MinHoldUntil) + ", unless the hold is broken"
+	return "after its job, the name stays blocked until " + render.Time(h.MinHoldUntil)
 }
 
 // keptText says whether a hold outlasts its job.
@@ -198,9 +199,10 @@ func (e *Explanation) aheadLines() (lines []string) {
 			}
 		}
 	}
-	for i, w := range e.Waiters {
+	queue := e.queue()
+	for i, w := range queue {
 		why := wentAhead(w.Attributes, w.PromotedBy, w.Reason)
-		if why == "" && slices.ContainsFunc(e.Waiters[i:], func(x api.Wait) bool { return x.Request < w.Request }) {
+		if why == "" && slices.ContainsFunc(queue[i:], func(x api.Wait) bool { return x.Request < w.Request }) {
 			why = "came later, but others wait for what it holds"
 			if w.OuterRunID != "" {
 				why = "came later, but works for run " + w.OuterRunID
@@ -278,7 +280,7 @@ func queueTable(waiters []api.Wait) *render.Table {
 	}}
 	for _, w := range waiters {
 		t.Add(w.Position, w.RunID, w.Mode, render.Span(w.WaitedMS),
-			strings.TrimPrefix(render.Behind(w.Blockers), "behind "), render.Client(w.Client),
+			strings.TrimPrefix(render.WaitsBehind(w), "behind "), render.Client(w.Client),
 			render.Limit(w.Limit), render.Pool(w), render.Token(w.Request))
 	}
 	return t

@@ -1,0 +1,66 @@
+package advice
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"lockd/api"
+	"lockd/client"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
+)
+
+// keepsMinHoldLevel is the level from which a break leaves the holder's min-hold in effect (rule 20).
+const keepsMinHoldLevel = 6
+
+// BeforeBreak says what a person must know about the min-hold or the lock delay of h, before it is broken.
+func BeforeBreak(ctx context.Context, cluster *client.Client, n *locks.Entry, h api.Hold) (notes []string) {
+	hasMinHold := !h.MinHoldUntil.IsZero()
+	if !locks.HasEnded(h) {
+		if hasMinHold && !h.UntilSuccess && breakCancelsMinHold(ctx, cluster) {
+			notes = append(notes, fmt.Sprintf("warning: until \"lockctl upgrade finish\", breaking run %s also cancels "+
+				"its --min-hold, so the job can run again before %s", h.RunID, render.Time(h.MinHoldUntil)))
+		}
+		return notes
+	}
+	notes = notesOn(ctx, cluster, n.Kind.Named(n.Name, h))
+	if !hasMinHold {
+		return notes
+	}
+	effect := "once it is unblocked, the job can run again"
+	if n.WaiterCount > 0 && h.StoppingRunID == "" {
+		effect += ". A waiting run starts at once"
+	}
+	return slices.Insert(notes, len(notes)-1, effect)
+}
+
+func breakCancelsMinHold(ctx context.Context, cluster *client.Client) bool {
+	ctx, cancel := context.WithTimeout(ctx, lookupTime)
+	defer cancel()
+	status, err := cluster.Status(ctx)
+	return err == nil && status.Level > 0 && status.Level < keepsMinHoldLevel
+}
+
+// AfterBreak says what still blocks n after the break of h. It reads that, because it depends on the cluster's level.
+func AfterBreak(ctx context.Context, cluster *client.Client, n *locks.Entry, h api.Hold) (notes []string) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTime)
+	defer cancel()
+	now, err := n.Kind.Get(ctx, cluster, n.Name, client.Most(locks.MaxRead))
+	if err != nil {
+		return nil
+	}
+	broken := api.Ending{Token: h.Token, End: api.WasBroken, AcquiredAt: h.AcquiredAt}
+	i := slices.IndexFunc(now.Holders, func(left api.Hold) bool {
+		return locks.HasEnded(left) && (left.Token == h.Token || locks.IsEndingOf(broken, left))
+	})
+	if i < 0 {
+		return nil
+	}
+	left := now.Holders[i]
+	notes = append(notes, render.Name(n.Name)+" stays blocked "+render.Blocked(left))
+	if !left.MinHoldUntil.IsZero() {
+		notes = append(notes, "to let the job run again before that, unblock it: "+BreakCommand(n, left, "WHY"))
+	}
+	return notes
+}
