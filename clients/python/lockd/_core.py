@@ -1,6 +1,6 @@
 """What Client and AsyncClient have in common. All of it except `warn_of_held` runs in the worker's thread.
 
-A claim never shares a hold. If a run asks for a name that it already has or wants in this process, the
+A claim never shares a hold. If a run asks for a name that it already has or wants in this client, the
 new claim gets a session of its own. The cluster then moves the hold there, with a new token, and the
 older claim is lost (rule 3).
 """
@@ -38,9 +38,8 @@ MAX_ACQUIRES = 900  # in one session; the cluster remembers 1024 gaps between th
 MAX_UNUSED_SESSIONS = 8  # of all clients together
 CLOSED = "the client is closed"
 CLIENT_CLOSED = "its client was closed"
-TAKEN_HERE = "this process has asked for it again with the same run id"
+TAKEN_HERE = "this client has asked for it again with the same run id"
 
-claims: dict[tuple[str, str, str], set[Claim]] = {}  # of all clients, by run, kind and name
 sessions: dict[Session, Core] = {}  # of all clients, until they are closed
 unused: dict[Session, float] = {}  # and since when, the oldest first
 
@@ -64,6 +63,7 @@ class Core:
         self._shared: list[Session] = []  # more than one only if very many requests wait
         self._sessions: set[Session] = set()
         self._claims: set[Claim] = set()
+        self._by_name: dict[tuple[str, str, str], set[Claim]] = {}  # by run, kind and name
         self._calls: set[Limit] = set()  # of the acquires and queries in progress
         self._watcher: asyncio.Task[None] | None = None
         self._closing: asyncio.Task[None] | None = None
@@ -98,7 +98,7 @@ class Core:
                     return claim
                 except Error as error:
                     ending = self._end(claim)
-                    if claim.session and claim.session.is_gone and any(rival.tokens for rival in rivals(claim)):
+                    if claim.session and claim.session.is_gone and self._has_granted_rival(claim):
                         await settle(ending)  # the run's other locks must know of a loss before the call returns
                     self._raise_if_final(claim, error, deadline)
                     late_attempts += now() >= deadline
@@ -155,7 +155,7 @@ class Core:
         await self._accept(claim, session, answer)
 
     def _rival_ending(self, claim: Claim) -> asyncio.Task[None] | None:
-        return next((rival.ending for rival in rivals(claim) if rival.ending and self._is_peer(rival)), None)
+        return next((rival.ending for rival in self._rivals(claim) if rival.ending), None)
 
     async def _ask(self, claim: Claim, session: Session, deadline: float, slot: Slot) -> dict[str, Any]:
         def on_queued() -> None:
@@ -187,7 +187,7 @@ class Core:
             claim.call = None
             raise Retry()
         grants, session.to_open = answer.get("locks", [answer]), None
-        note_grant(claim, grants)
+        self._note_grant(claim, grants)
         for grant in reversed(grants):  # the first counts
             claim.previous = grant.get("previous", claim.previous)
             claim.previous_failure = grant.get("previous_failure", claim.previous_failure)
@@ -199,19 +199,42 @@ class Core:
             raise Retry()
         self._caller.pool.keep_reserve(True)
 
-    def _is_peer(self, rival: Claim) -> bool:
-        """Reports whether `rival` is certain to belong to the same cluster and user."""
-        other = rival.session.caller.cluster if rival.session else self.cluster
-        return other is self.cluster or (
-            bool(set(other.addresses) & set(self.cluster.addresses)) and other.headers() == self.cluster.headers())
+    def _note_grant(self, claim: Claim, grants: list[dict[str, Any]]) -> None:
+        """Records the holds of a claim. The other references of a pool no longer make it anyone's rival."""
+        kind = claim.request.kind
+        claim.tokens = {grant[kind]: grant["token"] for grant in grants}
+        for grant in grants:
+            claim.slots[grant[kind]], claim.labels[grant[kind]] = grant.get("slot", 0), grant.get("labels", {})
+        if "any" in claim.request.fields:
+            self._drop_names(claim)
+            claim.keys = [(claim.run_id, kind, name) for name in claim.tokens]
+            self._add_names(claim)
+
+    def _add_names(self, claim: Claim) -> None:
+        for key in claim.keys:
+            self._by_name.setdefault(key, set()).add(claim)
+
+    def _drop_names(self, claim: Claim) -> None:
+        for key in claim.keys:
+            self._by_name[key].discard(claim)
+            if not self._by_name[key]:
+                del self._by_name[key]
+        claim.keys = []
+
+    def _rivals(self, claim: Claim) -> list[Claim]:
+        """Returns the other claims of this client with the same run id and a name in common."""
+        return list({rival for key in claim.keys for rival in self._by_name.get(key, ()) if rival is not claim})
+
+    def _has_granted_rival(self, claim: Claim) -> bool:
+        return any(rival.tokens for rival in self._rivals(claim))
 
     async def _displace_rivals(self, claim: Claim) -> None:
-        """Marks the claims of this process as lost whose holds `claim` has taken over, or still may."""
+        """Marks the claims of this client as lost whose holds `claim` has taken over, or still may."""
         is_settled = not claim.tokens and claim.session and claim.session.is_gone  # no copy can be granted any more
-        for rival in rivals(claim):
+        for rival in self._rivals(claim):
             if not rival.tokens:
                 rival.is_in_doubt = True
-            elif rival.session and (is_settled or not self._is_peer(rival)):
+            elif rival.session and is_settled:
                 await rival.session.audit([rival], Limit(ATTEMPT, ATTEMPT))
             elif not claim.tokens or max(rival.tokens.values()) < max(claim.tokens.values()):
                 rival.lose(TAKEN_HERE)
@@ -221,7 +244,7 @@ class Core:
     def _join_session(self, claim: Claim, reserve: bool) -> Session:
         self._shared = [session for session in self._shared if not session.why_over()]
         # Only the end of its session undoes an abandoned selector, whose names are unknown.
-        is_alone = bool(claim.request.run_id and rivals(claim)) or "where" in claim.request.fields
+        is_alone = bool(claim.request.run_id and self._rivals(claim)) or "where" in claim.request.fields
         usable = [session for session in self._shared if session.acquires < MAX_ACQUIRES and not is_alone]
         reserve = reserve and not any(other.acquires for other in self._sessions)  # many reservations would collide
         session = claim.session = usable[0] if usable else Session(self._caller, self.settings, reserve)
@@ -232,7 +255,7 @@ class Core:
         self._sessions.add(session)
         session.claims.add(claim)
         self._claims.add(claim)
-        add_names(claim)
+        self._add_names(claim)
         if not self._watcher or self._watcher.done():
             self._watcher = self._caller.spawn(watch(self._caller, self._busy_sessions))
         return session
@@ -267,7 +290,7 @@ class Core:
         if session.acquires and not claim.tokens:
             await sleep(0)  # an aborted acquire finishes its seq first
         try:
-            if claim.call and not claim.tokens and any(rival.tokens for rival in rivals(claim)):
+            if claim.call and not claim.tokens and self._has_granted_rival(claim):
                 await self._spare_rivals(claim, session)
             if claim.call and not claim.tokens:
                 await self._displace_rivals(claim)
@@ -307,7 +330,7 @@ class Core:
         except Error:
             return  # the outcome stays unknown
         if holds:
-            note_grant(claim, holds)
+            self._note_grant(claim, holds)
             await self._displace_rivals(claim)
         else:
             claim.call = None
@@ -315,7 +338,7 @@ class Core:
     def _forget(self, claim: Claim, session: Session) -> None:
         session.claims.discard(claim)
         self._claims.discard(claim)
-        drop_names(claim)
+        self._drop_names(claim)
         if not self._claims:
             self._caller.pool.keep_reserve(False)
 
@@ -411,36 +434,6 @@ def has_outcomes_to_report(session: Session) -> bool:
     return any(claim.has_outcome_to_report() for claim in session.claims)
 
 
-def rivals(claim: Claim) -> list[Claim]:
-    """Returns the other claims of this process with the same run id and a name in common."""
-    return list({rival for key in claim.keys for rival in claims.get(key, ()) if rival is not claim})
-
-
-def note_grant(claim: Claim, grants: list[dict[str, Any]]) -> None:
-    """Records the holds of a claim. The other references of a pool no longer make it anyone's rival."""
-    kind = claim.request.kind
-    claim.tokens = {grant[kind]: grant["token"] for grant in grants}
-    for grant in grants:
-        claim.slots[grant[kind]], claim.labels[grant[kind]] = grant.get("slot", 0), grant.get("labels", {})
-    if "any" in claim.request.fields:
-        drop_names(claim)
-        claim.keys = [(claim.run_id, kind, name) for name in claim.tokens]
-        add_names(claim)
-
-
-def add_names(claim: Claim) -> None:
-    for key in claim.keys:
-        claims.setdefault(key, set()).add(claim)
-
-
-def drop_names(claim: Claim) -> None:
-    for key in claim.keys:
-        claims[key].discard(claim)
-        if not claims[key]:
-            del claims[key]
-    claim.keys = []
-
-
 exiting: list[bool] = []
 
 
@@ -466,7 +459,6 @@ def end_sessions() -> None:
 
 def forget_sessions() -> None:
     inherited.append(sessions.copy())
-    claims.clear()
     sessions.clear()
     unused.clear()
 

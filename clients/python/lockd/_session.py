@@ -337,8 +337,13 @@ class Session:
                 raise
 
     def _is_waiting(self, claim: Claim, run: dict[str, Any]) -> bool:
-        """Reports whether the waiting request of `run` is that of `claim`."""
-        waiting = run.get("request", {})
+        """Reports whether the request of `claim` is among the queued and deferred requests of `run`."""
+        return self._is_request_of(claim, run.get("request", {})) or self._is_deferred(claim, run)
+
+    def _is_deferred(self, claim: Claim, run: dict[str, Any]) -> bool:
+        return any(self._is_request_of(claim, waiting) for waiting in run.get("duplicates", []))
+
+    def _is_request_of(self, claim: Claim, waiting: dict[str, Any]) -> bool:
         is_key = claim.request.kind == "key"
         wanted = {waiting.get("key")} if is_key else {want["ref"] for want in waiting.get("refs", [])}
         return waiting.get("session") == self.id and wanted == set(claim.request.names)
@@ -368,6 +373,8 @@ class Session:
         with suppress(Refused):  # for a key
             await self._release_nothing(claim, {"withdraw": True}, self._cleanup_limit())
             return await self._names_to_withdraw(claim)  # it may have been granted since the read
+        if self._is_deferred(claim, run):  # a release without a token spares the hold of another client (rule 32)
+            return names
         return tuple(name for name in names if sessions.get(name, self.id) == self.id)
 
     async def _give_back(self, claim: Claim, holds: Collection[tuple[str, int]]) -> bool:

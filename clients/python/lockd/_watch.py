@@ -50,8 +50,8 @@ async def use_stream(caller: Caller, sessions: Callable[[], list[Session]]) -> N
             else:
                 stream.close()
 
-    cluster, headers = caller.cluster, caller.cluster.headers()
-    opening = caller.spawn(connect(caller.choice.pick(), cluster.tls))
+    headers = caller.headers()
+    opening = caller.spawn(connect(caller.choice.pick(), caller.cluster.tls))
     try:
         stream = Stream(await wait_for(opening, ATTEMPT), on_loss)
     except (asyncio.CancelledError, asyncio.TimeoutError):
@@ -63,7 +63,7 @@ async def use_stream(caller: Caller, sessions: Callable[[], list[Session]]) -> N
         watched: set[Session] = set()
         probed = worker.awake()
         # After a new token, the waiting requests must be sent again before the old one is revoked.
-        while stream.is_open and sessions() and headers == cluster.headers() and stream.address == caller.choice.pick():
+        while stream.is_open and sessions() and headers == caller.headers() and stream.address == caller.choice.pick():
             wanted = {session for session in sessions() if session.id and not session.to_open}
             for session in wanted - watched:  # the node watches what was kept alive over the stream
                 response = stream.send("POST", f"/v1/sessions/{session.id}/keepalive")
