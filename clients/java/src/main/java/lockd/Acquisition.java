@@ -94,7 +94,7 @@ final class Acquisition {
             boolean isFinal = !isOverdue && e instanceof RefusedException refusal && RefusedException.is(e, FINAL_CODES)
                     && (refusal.isRemoved() || !refusal.problem().flag("withdrawn"));
             if (!isFinal) { // after an outage, a recall would only make the call miss its time limit
-                Runs.settleAbandonment(hold, !(e instanceof UnavailableException));
+                hold.runs().settleAbandonment(hold, !(e instanceof UnavailableException));
             }
             throw e;
         }
@@ -104,6 +104,6 @@ final class Acquisition {
         Call call = Call.command(request.path("acquire"), body, deadline).until(hold.cancellation());
         call.pollUntil = body.has("wait") ? waitEnd + WAIT_SLACK_MS : null;
         call.isPoll = isPoll;
-        return hold.cluster().call(call).body();
+        return hold.call(call);
     }
 }

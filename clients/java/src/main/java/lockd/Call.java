@@ -18,6 +18,8 @@ final class Call {
     final Json body;
     final Deadline deadline;
     Cancellation cancellation = new Cancellation();
+    /** The client whose command this is, or null. */
+    Sender sender;
     long attemptMs = Attempt.ATTEMPT_MS;
     /** For an acquire that waits: until when, by Clock.now, the node may hold back the answer "queued". */
     Long pollUntil;
@@ -46,6 +48,11 @@ final class Call {
 
     static Call query(String path, Deadline deadline) {
         return new Call(Kind.QUERY, "GET", path, null, deadline);
+    }
+
+    Call from(Sender client) {
+        sender = client;
+        return this;
     }
 
     Call until(Cancellation cancelled) {

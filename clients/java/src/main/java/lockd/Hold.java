@@ -32,6 +32,8 @@ final class Hold {
     }
 
     private final Cluster cluster;
+    private final Sender sender;
+    private final Runs runs;
     private final Request request;
     private final String runId;
     private final Users users;
@@ -52,8 +54,10 @@ final class Hold {
     private volatile String failure;
     private boolean isCallerInterrupted;
 
-    Hold(Cluster cluster, Request request, long timeoutMs, Users users) {
+    Hold(Cluster cluster, Sender sender, Runs runs, Request request, long timeoutMs, Users users) {
         this.cluster = cluster;
+        this.sender = sender;
+        this.runs = runs;
         this.request = request;
         this.users = users;
         release = new Release(this, timeoutMs);
@@ -63,6 +67,15 @@ final class Hold {
 
     Cluster cluster() {
         return cluster;
+    }
+
+    Runs runs() {
+        return runs;
+    }
+
+    /** Sends a request as this hold's client, and returns the body of the response. */
+    Json call(Call call) throws InterruptedException {
+        return cluster.call(call.from(sender)).body();
     }
 
     Request request() {
@@ -115,9 +128,9 @@ final class Hold {
 
     void open(Json settings, Deadline deadline) throws InterruptedException {
         cluster.ticker().after(REVIEW_MS, this::review);
-        session = Session.open(cluster, settings, deadline, cancellation,
+        session = Session.open(cluster, sender, settings, deadline, cancellation,
                 () -> cluster.threads().execute(() -> lose(Session.GONE)));
-        Runs.claim(this, request.names());
+        runs.claim(this, request.names());
     }
 
     /** Resumes a release, or the report of a loss, that has run out of memory. */
@@ -143,11 +156,11 @@ final class Hold {
         List<Json> granted = request.isKey() ? List.of(answer) : answer.objects("locks");
         session.noteOpen();
         if (request.fields().has("any")) {
-            Runs.claim(this, granted.stream().map(grant -> grant.text("ref")).toList());
+            runs.claim(this, granted.stream().map(grant -> grant.text("ref")).toList());
         }
         if (answer.text("session").equals(session.id())) {
             noteGrant();
-            Runs.settleGrant(this);
+            runs.settleGrant(this);
         } else {
             lose(Session.GONE);
         }
@@ -207,7 +220,7 @@ final class Hold {
             return;
         }
         // A thread that locks the name again in the same run expects to lose this lock.
-        boolean isExpected = holder == Thread.currentThread() || Runs.rivals(this).stream()
+        boolean isExpected = holder == Thread.currentThread() || runs.rivals(this).stream()
                 .anyMatch(rival -> rival.holder == holder && rival.phase.isBefore(Phase.HELD));
         boolean interrupts = request.options().interruptOnLoss && phase == Phase.HELD && !isExpected;
         // A pause of this process is the better explanation.
@@ -299,7 +312,7 @@ final class Hold {
             } catch (LinkageError e) {
                 // A server has stopped the class loader of the application. The session expires.
             }
-            Runs.remove(this);
+            runs.remove(this);
             ended.complete(null);
         } finally {
             synchronized (this) {

@@ -34,6 +34,8 @@ public final class LockdClient implements AutoCloseable {
 
     private final Clusters.Shared shared;
     private final Cluster cluster;
+    private final Sender sender = Sender.ofNewClient();
+    private final Runs runs = new Runs();
     private final Json newSession;
     private final long timeoutMs;
     private final long closeTimeoutMs;
@@ -283,7 +285,7 @@ public final class LockdClient implements AutoCloseable {
     }
 
     private Hold add(Request request, Users users) {
-        var hold = new Hold(cluster, request, timeoutMs, users);
+        var hold = new Hold(cluster, sender, runs, request, timeoutMs, users);
         synchronized (holds) {
             if (isClosed) {
                 throw closed();

@@ -19,7 +19,7 @@ final class Recall {
             release(hold, Json.of("seq", Release.SEQ + 1, "token", NO_TOKEN));
             Call query = Call.query("/v1/runs?limit=1&run_id=" + Holders.escape(hold.runId()), new Deadline(RECALL_MS));
             // Another call of the run may have moved the request to its own session, and still wants it.
-            if (hold.cluster().call(query).body().object("request").text("session").equals(hold.session().id())) {
+            if (waitsIn(hold.call(query), hold.session())) {
                 release(hold, Json.of("seq", Release.SEQ + 2, "withdraw", true));
             }
             return true;
@@ -29,12 +29,17 @@ final class Recall {
         return recalling.exceptionally(error -> RefusedException.is(error, "session_not_found")).join();
     }
 
+    private static boolean waitsIn(Json run, Session session) {
+        return run.object("request").text("session").equals(session.id())
+                || run.objects("duplicates").stream().anyMatch(each -> each.text("session").equals(session.id()));
+    }
+
     private static void release(Hold hold, Json fields) throws InterruptedException {
         Request request = hold.request();
         Json body = fields.with(request.nameField(), request.names().get(0), "run_id", hold.runId(),
                 "session", hold.session().id(), "acked", Release.SEQ);
         try {
-            hold.cluster().call(Call.command(request.path("release"), body, new Deadline(RECALL_MS)));
+            hold.call(Call.command(request.path("release"), body, new Deadline(RECALL_MS)));
         } catch (RefusedException e) {
             if (!RefusedException.is(e, "not_held")) {
                 throw e;

@@ -101,7 +101,7 @@ final class Release {
             call.onProgress = this::noteProgress;
         }
         call.onProgress.run();
-        hold.cluster().call(call);
+        hold.call(call);
     }
 
     /** Returns a text that the cluster accepts as a failure. */

@@ -36,9 +36,10 @@ final class Session {
      * Opens or reserves a session, and has it renewed. {@code onLoss} runs if the lease or a hold is lost, and must
      * not block. If the call is cancelled, a session may be left to expire, but it holds nothing.
      */
-    static Session open(Cluster cluster, Json settings, Deadline deadline, Cancellation cancellation,
+    static Session open(Cluster cluster, Sender sender, Json settings, Deadline deadline, Cancellation cancellation,
             Runnable onLoss) throws InterruptedException {
-        Cluster.Answer answer = cluster.call(Call.command("/v1/sessions", settings, deadline).until(cancellation));
+        Call opening = Call.command("/v1/sessions", settings, deadline).from(sender).until(cancellation);
+        Cluster.Answer answer = cluster.call(opening);
         Json opened = answer.body();
         long ttlMs = opened.number("ttl_ms");
         boolean isReserved = opened.flag("reserved");
@@ -48,7 +49,7 @@ final class Session {
             first.attemptMs = Keeper.attemptMs(ttlMs);
             answer = cluster.call(first);
             if (answer.body().objects("alive").isEmpty()) {
-                return open(cluster, settings, deadline, cancellation, onLoss);
+                return open(cluster, sender, settings, deadline, cancellation, onLoss);
             }
         }
         var session = isReserved ? new Session(opened, Clock.now(), settings.with("reserve", null), onLoss)
