@@ -14,6 +14,8 @@ import { Lock } from "./lock.js";
 import { checkName, checkOptions, MAX_WAIT_MS, refFields } from "./options.js";
 import type { AcquireOptions, Call, ClientOptions, KeyOptions, LockOptions, QueryOptions } from "./options.js";
 import { clusterChooser } from "./redirect.js";
+import type { ClaimTable } from "./runs.js";
+import { newSender } from "./sender.js";
 import { hasSessions, Session } from "./session.js";
 import { TICK_MS } from "./stream.js";
 import { sleep } from "./timers.js";
@@ -43,6 +45,8 @@ const printable = (text: string) => [...text.replace(/\p{C}/gu, "")].slice(0, 64
  */
 export class Client {
   readonly #chooseCluster: () => Cluster;
+  readonly #sender = newSender();
+  readonly #claims: ClaimTable = new Map();
   readonly #newSession: Json;
   readonly #timeoutMs?: number;
   /** The locks from their request to the end of their release. */
@@ -178,9 +182,9 @@ export class Client {
     const [waitEnd, deadline] = [now() + waitMs, new Deadline(this.#timeoutMs, waitMs)];
     // A reservation can fail, above all beside many others, and then the call must start again.
     for (let reserve = (!latest && this.#calls.size <= MAX_RESERVING) || undefined; ; reserve = undefined) {
-      const session = await Session.open(cluster, { reserve, ...this.#newSession }, deadline, signal);
+      const session = await Session.open(cluster, this.#sender, { reserve, ...this.#newSession }, deadline, signal);
       const run = runId || newRunId();
-      const lock = new Hold(session, run, names, this.#timeoutMs, (ended) => this.#locks.delete(ended));
+      const lock = new Hold(session, this.#claims, run, names, this.#timeoutMs, (ended) => this.#locks.delete(ended));
       this.#locks.add(lock);
       const left = waitEnd - now();
       const asked = Math.min(left, MAX_WAIT_MS);

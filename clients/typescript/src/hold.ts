@@ -3,11 +3,12 @@ import { Cancellation } from "./cancellation.js";
 import { inForeground, now } from "./clock.js";
 import type { Cluster } from "./cluster.js";
 import { Deadline } from "./deadline.js";
-import { isRefused, LockLost, Refused, Unavailable } from "./errors.js";
+import { LockLost, Refused, Unavailable } from "./errors.js";
 import type { Json } from "./json.js";
 import { recall } from "./recall.js";
 import { failureText, sendRelease } from "./release.js";
-import { addClaim, canonical, type Claim, narrowClaim, removeClaim, settleAbandonment, settleGrant } from "./runs.js";
+import { addClaim, canonical, narrowClaim, removeClaim, settleAbandonment, settleGrant } from "./runs.js";
+import type { Claim, ClaimTable } from "./runs.js";
 import { closeSession, type Session } from "./session.js";
 import { clearTimeout, setTimeout, sleep } from "./timers.js";
 import { watchLock } from "./watch.js";
@@ -83,7 +84,8 @@ export class Hold {
 
   /** onEnd is called when the promise of `end` resolves. */
   constructor(
-    session: Session, runId: string, names: Json, timeoutMs: number | undefined, onEnd: (hold: Hold) => void,
+    session: Session, table: ClaimTable, runId: string, names: Json, timeoutMs: number | undefined,
+    onEnd: (hold: Hold) => void,
   ) {
     this.#cluster = session.cluster;
     this.runId = runId;
@@ -96,11 +98,11 @@ export class Hold {
     this.#claim = {
       runId,
       names: "key" in names ? [`key ${names.key}`] : (names.refs ?? [names]).map(({ ref }: Json) => `ref ${canonical(ref)}`),
-      session: session.id,
+      table,
       cluster: session.cluster,
       isGranted: false,
       isContested: false,
-      ask: (id, timeoutMs) => this.#askAbout(id, timeoutMs),
+      isIntact: (timeoutMs) => this.#isIntact(timeoutMs),
       lose: (why) => this.lose(why),
     };
     addClaim(this.#claim);
@@ -232,11 +234,13 @@ export class Hold {
     this.#stopped.onAbort((loss) => signal.abort(loss));
     this.#session.hasLease();
     signal.throwIfAborted();
-    const { id: session, toOpen: open } = this.#session;
+    const { id: session, toOpen: open, sender } = this.#session;
     const body: Json = { run_id: this.runId, session, open, seq: 1, ...this.#names, ...fields };
     const pollUntil = fields.wait ? waitEnd + WAIT_SLACK_MS : undefined;
-    const send = async (body: Json, pollUntil?: number, isPoll?: boolean) =>
-      (await this.#cluster.call("POST", this.#path + "/acquire", body, { signal, deadline, pollUntil, isPoll })).body;
+    const send = async (body: Json, pollUntil?: number, isPoll?: boolean) => {
+      const options = { sender, signal, deadline, pollUntil, isPoll };
+      return (await this.#cluster.call("POST", this.#path + "/acquire", body, options)).body;
+    };
     let isOverdue = false;
     try {
       let answer = await send(body, pollUntil);
@@ -259,7 +263,7 @@ export class Hold {
       const isFinal = !isOverdue && error instanceof Refused && FINAL_CODES.includes(error.code) &&
         (error.removed || !error.problem.withdrawn);
       // After an outage, a recall would only make the call miss its time limit.
-      const tryRecall = async () => !(error instanceof Unavailable) && recall(this.#cluster, body, this.#stopped);
+      const tryRecall = async () => !(error instanceof Unavailable) && recall(this.#session, body, this.#stopped);
       if (!isFinal) await settleAbandonment(this.#claim, tryRecall);
       throw error;
     }
@@ -323,14 +327,15 @@ export class Hold {
     process.emitWarning(`lockd: the cluster has not confirmed the success of ${this.names}; ${consequence}`);
   }
 
-  async #askAbout(session: string, timeoutMs: number): Promise<Json | undefined> {
+  async #isIntact(timeoutMs: number): Promise<boolean> {
+    const { id, sender } = this.#session;
     const cancel = new Cancellation();
     const timer = setTimeout(() => cancel.abort(new Error("no answer")), timeoutMs);
     try {
-      const options = { signal: cancel, isCommand: false };
-      return (await this.#cluster.call("POST", `/v1/sessions/${session}/keepalive`, undefined, options)).body;
-    } catch (error) {
-      if (!isRefused(error, "session_not_found", "forbidden")) throw error;
+      const options = { sender, signal: cancel, isCommand: false };
+      return !(await this.#cluster.call("POST", `/v1/sessions/${id}/keepalive`, undefined, options)).body.lost;
+    } catch {
+      return false;
     } finally {
       clearTimeout(timer);
     }
@@ -340,7 +345,7 @@ export class Hold {
   async #giveBack(outcome: Outcome, onProgress?: () => void): Promise<void> {
     try {
       if (outcome.kind !== "never delivered") {
-        const options = { onProgress, deadline: new Deadline(this.#timeoutMs) };
+        const options = { sender: this.#session.sender, onProgress, deadline: new Deadline(this.#timeoutMs) };
         const body = this.#releaseBody(outcome);
         const result = await inForeground(sendRelease(this.#cluster, this.#path + "/release", body, options));
         if (result.isLost) this.#noteLoss();
@@ -352,7 +357,7 @@ export class Hold {
         onProgress?.();
       }
       this.#session.stopRenewing();
-      await closeSession(this.#cluster, this.#session.id, onProgress);
+      await closeSession(this.#cluster, this.#session.sender, this.#session.id, onProgress);
     } catch (error) {
       if (error instanceof Refused) return;
       const { message } = error as Error;

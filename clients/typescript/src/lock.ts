@@ -122,7 +122,7 @@ export class Lock {
 
   /** Keeps a block from running under a lock that is gone, or that another block will release. */
   #enter(): void {
-    if (this.#hold.stopError) void this.end(); // no block will do it
+    if (this.#hold.stopError && !this.#isEntered) void this.end(); // no block will do it
     this.check();
     if (this.#isEntered) throw new LockdError("another block is using this lock; call client.lock for each block");
     this.#isEntered = true;

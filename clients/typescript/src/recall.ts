@@ -1,8 +1,8 @@
 // Ends an acquire whose outcome is unknown, without releasing what its run holds.
 import { Cancellation } from "./cancellation.js";
-import type { Cluster } from "./cluster.js";
 import { isRefused } from "./errors.js";
 import type { Json } from "./json.js";
+import type { Session } from "./session.js";
 import { clearTimeout, setTimeout } from "./timers.js";
 
 /** How long a cancelled call may take to save the other locks of its run. */
@@ -16,7 +16,7 @@ const LAST_SEQ = 3;
  * Reports whether the cluster can no longer grant `acquire`, which is the body of a request. The cluster
  * may have granted it already. A waiting request for a key cannot be recalled.
  */
-export async function recall(cluster: Cluster, acquire: Json, cancel: Cancellation): Promise<boolean> {
+export async function recall({ cluster, sender }: Session, acquire: Json, cancel: Cancellation): Promise<boolean> {
   const signal = new Cancellation();
   const timer = setTimeout(() => signal.abort(new Error("no answer")), RECALL_MS);
   const stopListening = cancel.onAbort((reason) => signal.abort(reason));
@@ -24,7 +24,7 @@ export async function recall(cluster: Cluster, acquire: Json, cancel: Cancellati
   const release = async (fields: Json): Promise<void> => {
     const [path, name] = ref ? ["/v1/locks/release", { ref }] : ["/v1/keys/release", { key }];
     try {
-      await cluster.call("POST", path, { ...name, run_id, session, acked: LAST_SEQ, ...fields }, { signal });
+      await cluster.call("POST", path, { ...name, run_id, session, acked: LAST_SEQ, ...fields }, { sender, signal });
     } catch (error) {
       if (!isRefused(error, "not_held")) throw error;
     }
@@ -33,9 +33,10 @@ export async function recall(cluster: Cluster, acquire: Json, cancel: Cancellati
     // Its "acked" makes the cluster refuse late copies of the acquire, which would outdate the read.
     await release({ seq: LAST_SEQ + 1, token: NO_TOKEN });
     const path = `/v1/runs?${new URLSearchParams({ run_id, limit: "1" })}`;
-    const { body: run } = await cluster.call("GET", path, undefined, { signal, isCommand: false });
+    const { body: run } = await cluster.call("GET", path, undefined, { sender, signal, isCommand: false });
     // Another call of the run may have moved the request to its own session, and still wants it.
-    if (run.request?.session === session) await release({ seq: LAST_SEQ + 2, withdraw: true });
+    const isWaiting = [run.request, ...(run.duplicates ?? [])].some((request) => request?.session === session);
+    if (isWaiting) await release({ seq: LAST_SEQ + 2, withdraw: true });
     return true;
   } catch (error) {
     return isRefused(error, "session_not_found");

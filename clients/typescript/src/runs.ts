@@ -1,7 +1,6 @@
-// An acquire with the run id and a name of another lock takes that lock's hold over (rule 3). This
-// file makes sure that the other lock knows it first, if it belongs to this process.
+// An acquire with the run id and a name of another lock of the same client takes that lock's hold over (rule 3).
+// This file makes sure that the other lock knows it first.
 import { waitAtMost } from "./clock.js";
-import type { Json } from "./json.js";
 
 /** How long a cluster may take to say whether a hold is intact. A cancelled call waits less. */
 const [CONFIRM_MS, ABANDON_MS] = [5000, 1000];
@@ -11,27 +10,27 @@ export interface Claim {
   readonly runId: string;
   /** Canonical names, each with its kind as a prefix. Change them only with narrowClaim. */
   names: string[];
-  readonly session: string;
-  /** Is the same object for claims that certainly have the same cluster and user. */
+  readonly table: ClaimTable;
+  /** The claims of a client differ in this while it uses a test node. */
   readonly cluster: object;
   isGranted: boolean;
   /** Another claim had one of the names at some time. */
   isContested: boolean;
   /** Is set once the lock is being released or given up, and settles when that is done. */
   ended?: Promise<void>;
-  /** Sends a keepalive for a session as this claim's user. It returns undefined if the user has no such session. */
-  ask(session: string, timeoutMs: number): Promise<Json | undefined>;
+  /** Reports whether the cluster confirms in time that its session has lost nothing. It never rejects. */
+  isIntact(timeoutMs: number): Promise<boolean>;
   lose(why: string): void;
 }
 
-// The CommonJS and the ES module form of this package share the table. Change the symbol with Claim.
-const shared = globalThis as unknown as Record<symbol, Map<string, Set<Claim>> | undefined>;
-const claims = (shared[Symbol.for("lockd.claims.1")] ??= new Map<string, Set<Claim>>());
+/** The claims of one client, by run and name. */
+export type ClaimTable = Map<string, Set<Claim>>;
 
 const keysOf = (claim: Claim): string[] => claim.names.map((name) => JSON.stringify([claim.runId, name]));
 
 function rivalsOf(claim: Claim): Claim[] {
-  return [...new Set(keysOf(claim).flatMap((key) => [...(claims.get(key) ?? [])]))].filter((c) => c !== claim);
+  const sharingNames = new Set(keysOf(claim).flatMap((key) => [...(claim.table.get(key) ?? [])]));
+  return [...sharingNames].filter((other) => other !== claim && other.cluster === claim.cluster);
 }
 
 const holdersBeside = (claim: Claim): Claim[] => rivalsOf(claim).filter((rival) => rival.isGranted && !rival.ended);
@@ -48,13 +47,13 @@ export function canonical(ref: string): string {
 
 export function addClaim(claim: Claim): void {
   for (const rival of rivalsOf(claim)) rival.isContested = claim.isContested = true;
-  for (const key of keysOf(claim)) claims.set(key, (claims.get(key) ?? new Set()).add(claim));
+  for (const key of keysOf(claim)) claim.table.set(key, (claim.table.get(key) ?? new Set()).add(claim));
 }
 
 export function removeClaim(claim: Claim): void {
   for (const key of keysOf(claim)) {
-    claims.get(key)?.delete(claim);
-    if (claims.get(key)?.size === 0) claims.delete(key);
+    claim.table.get(key)?.delete(claim);
+    if (claim.table.get(key)?.size === 0) claim.table.delete(key);
   }
 }
 
@@ -65,10 +64,10 @@ export function narrowClaim(claim: Claim, names: string[]): void {
   addClaim(claim);
 }
 
-/** Asks the cluster, because a rival may have another cluster or user, and answers may overtake each other. */
+/** Asks the cluster, because answers may overtake each other. */
 async function confirm(claim: Claim, timeoutMs: number): Promise<void> {
-  const kept = await claim.ask(claim.session, timeoutMs).catch(() => undefined);
-  if (!kept || kept.lost) claim.lose("this process has locked it again with the same run id");
+  const isIntact = await claim.isIntact(timeoutMs);
+  if (!isIntact) claim.lose("this client has locked it again with the same run id");
 }
 
 /** Marks the locks as lost that the grant of claim has replaced, or claim if it was replaced itself. */
@@ -89,12 +88,6 @@ export async function settleGrant(claim: Claim): Promise<void> {
  */
 export async function settleAbandonment(claim: Claim, recall: () => Promise<boolean>): Promise<void> {
   const hasEnded = holdersBeside(claim).length > 0 && (await recall());
-  const why = "this process has given up a request for it with the same run id, which may have taken it over";
-  await Promise.all(holdersBeside(claim).map(async (rival) => {
-    if (hasEnded) return confirm(rival, ABANDON_MS);
-    if (rival.cluster === claim.cluster) return rival.lose(why);
-    const isSameRun = rival.ask(claim.session, ABANDON_MS).catch(() => true);
-    await confirm(rival, ABANDON_MS);
-    if (await isSameRun) rival.lose(why);
-  }));
+  const why = "this client has given up a request for it with the same run id, which may have taken it over";
+  await Promise.all(holdersBeside(claim).map((rival) => (hasEnded ? confirm(rival, ABANDON_MS) : rival.lose(why))));
 }

@@ -7,6 +7,7 @@ import { Deadline, MAX_STALL_MS } from "./deadline.js";
 import { Unavailable } from "./errors.js";
 import type { Json } from "./json.js";
 import { ATTEMPT_MS, MAX_BATCH } from "./limits.js";
+import type { Sender } from "./sender.js";
 import { clearTimeout, setInterval, sleep } from "./timers.js";
 
 /** How long a cancelled call waits for a session that is being opened, in order to close it. */
@@ -17,6 +18,7 @@ const GATHER_MS = 100;
 /** A session's lease, as the client counts it. */
 export class Session {
   readonly cluster: Cluster;
+  readonly sender: Sender;
   readonly id: string;
   readonly ttlMs: number;
   /** Is called when the lease or one of the session's holds is lost. */
@@ -29,8 +31,9 @@ export class Session {
   #isRenewed = true;
   readonly #keeper: Keeper;
 
-  private constructor(cluster: Cluster, opened: Json, sent: number, toOpen?: Json) {
+  private constructor(cluster: Cluster, sender: Sender, opened: Json, sent: number, toOpen?: Json) {
     this.cluster = cluster;
+    this.sender = sender;
     this.toOpen = toOpen;
     this.id = opened.id;
     this.ttlMs = opened.ttl_ms;
@@ -40,19 +43,21 @@ export class Session {
   }
 
   /** If the session is slow to open, its lease begins with a keepalive. Nothing relies on the lease yet. */
-  static async open(cluster: Cluster, settings: Json, deadline: Deadline, signal: Cancellation): Promise<Session> {
+  static async open(
+    cluster: Cluster, sender: Sender, settings: Json, deadline: Deadline, signal: Cancellation,
+  ): Promise<Session> {
     for (;;) {
       signal.throwIfAborted();
-      const opening = cluster.call("POST", "/v1/sessions", settings, { deadline });
+      const opening = cluster.call("POST", "/v1/sessions", settings, { deadline, sender });
       try {
         const { body, sent } = await unlessAborted(opening, signal);
-        if (body.reserved) return new Session(cluster, body, now(), { ...settings, reserve: undefined });
-        if (now() < sent + body.ttl_ms / 3) return new Session(cluster, body, sent);
+        if (body.reserved) return new Session(cluster, sender, body, now(), { ...settings, reserve: undefined });
+        if (now() < sent + body.ttl_ms / 3) return new Session(cluster, sender, body, sent);
         const renewedAt = await unlessAborted(beginLease(cluster, body, deadline), signal);
-        if (renewedAt !== undefined) return new Session(cluster, body, renewedAt);
+        if (renewedAt !== undefined) return new Session(cluster, sender, body, renewedAt);
       } catch (error) {
         deadline.stopRetrying();
-        const closing = opening.then(({ body }) => closeSession(cluster, body.id)).catch(() => {});
+        const closing = opening.then(({ body }) => closeSession(cluster, sender, body.id)).catch(() => {});
         if (signal.aborted) await waitAtMost(LATE_OPEN_MS, closing);
         throw error;
       }
@@ -116,8 +121,9 @@ function beginLease(cluster: Cluster, opened: Json, deadline: Deadline): Promise
 }
 
 /** Ends a session with its holds, its waiting request and any late copy of that. It outlasts an outage. */
-export function closeSession(cluster: Cluster, id: string, onProgress?: () => void): Promise<unknown> {
-  return cluster.call("DELETE", `/v1/sessions/${id}`, undefined, { deadline: new Deadline(MAX_STALL_MS), onProgress });
+export function closeSession(cluster: Cluster, sender: Sender, id: string, onProgress?: () => void): Promise<unknown> {
+  const options = { sender, deadline: new Deadline(MAX_STALL_MS), onProgress };
+  return cluster.call("DELETE", `/v1/sessions/${id}`, undefined, options);
 }
 
 /** Reports whether the process renews any session. */
