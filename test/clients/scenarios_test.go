@@ -48,7 +48,7 @@ var scenarios = []struct {
 	{name: "lifts a kept failure after a retry that reports none", run: liftsFailureAfterRetry},
 	{name: "releases after an error or a cancelled wait", run: alwaysReleases},
 	{name: "keeps a lock beyond its TTL, until it dies", run: keepsAlive},
-	{name: "reports a break, a move and a closed session at once", run: reportsLosses},
+	{name: "reports a break, a release from elsewhere and a closed session at once", run: reportsLosses},
 	{name: "reports a break without a stream", run: reportsWithoutStream},
 	{name: "reports a cut network before the lock is free", run: stopsInTime},
 	{name: "knows of the loss after a pause", run: noticesPause},
@@ -75,6 +75,13 @@ var scenarios = []struct {
 	{name: "runs no work under a released or lost lock", run: refusesDeadLocks},
 	{name: "knows at once what it has done to its own run", run: knowsOwnLosses},
 	{name: "knows what a request that it gave up has done to its run", run: knowsLossesOfAbandonedRequests},
+	{name: "keeps the processes of one run apart", run: keepsDuplicateProcessesApart},
+	{name: "keeps the client objects of one run apart", run: keepsClientObjectsApart},
+	{name: "prevents or reports a takeover by another process", run: preventsOrReportsTakeover},
+	{name: "spares the original when it gives up a duplicate", run: sparesOriginal},
+	{name: "does not wait for its own former session", run: continuesInNewSession},
+	{name: "blocks the name of a broken lock until its block exits", run: waitsForBrokenHolder},
+	{name: "lets go of a broken lock beside its other locks", run: letsGoBesideOtherLocks},
 	{name: "withdraws a cancelled upgrade", run: cancelsUpgrade},
 	{name: "keeps the locks of a run whose reservation fails", run: survivesFailedReservation},
 	{name: "knows of a loss to a request whose session has ended", run: knowsLossToEndedSession},
@@ -160,10 +167,13 @@ func (x *trial) breakLock() {
 
 func reportsLosses(x *trial) {
 	former := x.hold(job{Run: "r"})
-	holder := x.hold(job{Run: "r"})
+	release := api.LockRelease{Ref: name, RunID: "r", Token: x.await(1, 0).Holders[0].Token}
+	_, err := x.admin.LockRelease(x.Context(), release)
+	x.must(err)
 	former.want("lost")
+	holder := x.hold(job{Run: "r"})
 	former.tell("release").want("lost")
-	_, err := x.admin.SessionClose(x.Context(), x.await(1, 0).Holders[0].Session)
+	_, err = x.admin.SessionClose(x.Context(), x.await(1, 0).Holders[0].Session)
 	x.must(err)
 	holder.want("lost")
 
@@ -186,6 +196,7 @@ func reportsWithoutStream(x *trial) {
 	holder := x.hold(job{TTL: 4})
 	x.breakLock()
 	holder.want("lost")
+	holder.tell("release").want("lost")
 	holder = x.hold(job{})
 	x.breakLock()
 	holder.tell("release").want("lost")
@@ -342,6 +353,7 @@ func readsCredentials(x *trial) {
 	holder := x.hold(job{})
 	x.breakLock()
 	holder.want("lost")
+	holder.tell("release").want("lost")
 
 	holder = x.hold(job{})
 	write(x.admin.UserRotate(x.Context(), "ci", true))

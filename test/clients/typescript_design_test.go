@@ -16,6 +16,7 @@ func TestNodeFollowsTheDesign(t *testing.T) {
 		"freesLocks", "rotatesTwice", "silentIdleConnections", "silentWhileWaiting", "fragmentsAndPings",
 		"closesWithTheRelease", "releaseFindsNoSession", "usesTheTestNode", "readsOnlyUTF8",
 		"refusesAWrongAcceptKey", "readsAMessageThatArrivesWithTheHandshake", "answersACloseFrame",
+		"secondBlockLeavesABrokenLockToTheFirst",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

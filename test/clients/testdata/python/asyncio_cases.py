@@ -223,8 +223,11 @@ async def test_many_locks_share_a_session_and_a_thread() -> None:
     locks = await asyncio.gather(*(client.lock(f"x/{i}", run_id="j" * (i % 2)) for i in range(1500)))
     assert (sessions(), threading.active_count()) == (1, 2)
     break_lock("x/7")
+    broken = locks.pop(7)
     with raises(lockd.LockLost):
-        await locks.pop(7).sleep(PATIENCE)
+        await broken.sleep(PATIENCE)
+    with raises(lockd.LockLost):
+        await broken.release()
     await asyncio.gather(*(lock.release() for lock in locks))  # raises if another one counts as lost
     assert ask("/v1/locks")["locks"] == []
 

@@ -35,14 +35,13 @@ const cases = {
     const cjs = createRequire(import.meta.url)("lockd");
     assert.deepEqual(Object.keys(cjs).sort(), Object.keys(esm));
     for (const [one, other] of [[esm, cjs], [cjs, esm]]) {
-      const first = await new one.Client(LONG).lock("prod/db", { runId: "r" });
+      const first = await new one.Client(LONG).lock("prod/db");
       const error = await new one.Client(LONG).lock("prod/db", { waitMs: 0 }).catch((error) => error);
       assert(error instanceof other.Refused && error instanceof other.LockdError);
       assert(!(error instanceof other.LockLost) && !(error instanceof class extends other.Refused {}));
       assert(!(null instanceof other.Refused) && !(new Error() instanceof other.LockdError));
-      const second = await new other.Client(LONG).lock("prod/db", { runId: "r" });
+      await first.release();
       assert.throws(() => first.token, other.LockLost);
-      await second.release();
     }
   },
 

@@ -194,6 +194,19 @@ const cases = {
     assert.deepEqual([frame[0], ...payload.map((byte, i) => byte ^ mask[i])], [CLOSE, ...GOING_AWAY]);
   },
 
+  async secondBlockLeavesABrokenLockToTheFirst() {
+    const __using = (lock) => lock[Symbol.asyncDispose]; // as in the output of esbuild
+    const { client } = await relayedClient();
+    const lock = await client.lock("a");
+    const [leaveBlock, lost] = [__using(lock), once(lock.signal, "abort")];
+    await asAdmin("POST", "/v1/locks/break", { ref: "a", token: lock.token, reason: "test" });
+    await lost;
+    assert.throws(() => __using(lock), LockLost);
+    await assert.rejects(client.lock("a", { waitMs: 500 }), { code: "occupied" });
+    await leaveBlock.call(lock);
+    await (await client.lock("a", { waitMs: 0 })).release();
+  },
+
   async closesWithTheRelease() {
     const { client, links } = await relayedClient();
     const sessions = async () => (await asAdmin("GET", "/v1/sessions")).sessions;
