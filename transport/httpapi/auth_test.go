@@ -92,8 +92,9 @@ func TestEveryRouteAnswersEachUserAsTheTableSays(t *testing.T) {
 }
 
 // checkRight checks one cell of testdata/rights.txt. Whatever the status, the users other and nobody
-// must neither see nor change what locker holds.
+// must neither see nor change what locker holds, although they send the same client id.
 func (h *harness) checkRight(route, body, user, way string, want int) {
+	h = h.as(clientA)
 	locker := h.user("locker", "lock prod/*", "lock key:prod/*")
 	caller := map[string]*harness{
 		"nobody": h, "reader": h.user("reader", "read *"), "other": h.user("other", "lock test"), "locker": locker,
@@ -178,7 +179,7 @@ func TestAUserWithoutTheRuleKeepsRepeatsAndReleases(t *testing.T) {
 		ci.acquire(`"ref":"prod/x","mode":"shared","run_id":"r","ttl":"1h"`).is(403)
 		ci.post("/v1/sessions/"+session+"/keepalive", "").is(200)
 		ci.get("/v1/runs/r").shows("prod/x")
-		ci.post("/v1/locks/release", `{"ref":"prod/x","run_id":"r"}`).is(200)
+		ci.post("/v1/locks/release", `{"ref":"prod/x","run_id":"r","session":"`+session+`"}`).is(200)
 		ci.acquire(held).is(403).shows("lock prod/x")
 	})
 }

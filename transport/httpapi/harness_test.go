@@ -36,8 +36,8 @@ type harness struct {
 	node    *cluster.Node
 	server  *httpapi.Server
 	checker *httpapitest.Checker
-	// token is sent with each request, unless it is empty.
-	token string
+	// token and clientID are sent with each request, unless they are empty.
+	token, clientID string
 	// decoded counts the queries that the node got as bytes.
 	decoded *atomic.Int32
 }
@@ -168,10 +168,26 @@ func (h *harness) call(ctx context.Context, method, path, body string, fields ..
 }
 
 func (h *harness) header() http.Header {
-	if h.token == "" {
-		return http.Header{}
+	header := http.Header{}
+	if h.token != "" {
+		header.Set("Authorization", "Bearer "+h.token)
 	}
-	return http.Header{"Authorization": {"Bearer " + h.token}}
+	if h.clientID != "" {
+		header.Set(api.HeaderClientID, h.clientID)
+	}
+	return header
+}
+
+const (
+	clientA = "00000000000000a1"
+	clientB = "FFFFFFFFFFFFFFB2"
+)
+
+// as returns a harness that sends clientID.
+func (h *harness) as(clientID string) *harness {
+	client := *h
+	client.clientID = clientID
+	return &client
 }
 
 // aborts has the server handle a request. It reports whether the server cut the connection.

@@ -22,7 +22,7 @@ func TestHistoryTellsHowTheLastGrantsOfANameEnded(t *testing.T) {
 		h.post("/v1/sessions", `{"ttl":"10s","client":{"name":"deploy","host":"build-7","pid":4711}}`).is(201).read(&session)
 		h.post("/v1/locks/acquire", `{"ref":"a/b","run_id":"r1","mode":"shared","reason":"nightly","session":"`+session.ID+`"}`).is(200)
 		time.Sleep(1500 * time.Millisecond)
-		h.post("/v1/locks/acquire", `{"ref":"a/b","run_id":"r1","scope":"tree"}`).is(200)
+		h.post("/v1/locks/acquire", `{"ref":"a/b","run_id":"r1","scope":"tree","session":"`+session.ID+`"}`).is(200)
 		h.call(t.Context(), "DELETE", "/v1/sessions/"+session.ID, "").is(200)
 		h.post("/v1/locks/acquire", `{"ref":"a/b","run_id":"r2"}`).is(200)
 		h.post("/v1/locks/release", `{"ref":"a/b","run_id":"r2"}`).is(200)

@@ -129,7 +129,7 @@ func TestPollAnswers202AndTheSameBodyResumesInTheSamePlace(t *testing.T) {
 			t.Errorf("after %v: %+v", time.Since(begun), queued)
 		}
 		resumed := h.later(t.Context(), "/v1/keys/acquire", body)
-		h.post("/v1/keys/release", `{"key":"k","run_id":"early"}`).is(200)
+		h.post("/v1/keys/release", `{"key":"k","run_id":"early","session":"`+session+`"}`).is(200)
 		if p := (<-early).problem(api.CodeOccupied); !p.Withdrawn {
 			t.Errorf("withdrawn: %+v", p)
 		}

@@ -157,7 +157,7 @@ func TestARunShowsAndGivesBackAllItHas(t *testing.T) {
 			t.Errorf("request: %+v", q)
 		}
 		var count api.ReleasedCount
-		h.delete("/v1/runs/team%2F42").is(200).read(&count)
+		h.delete("/v1/runs/team%2F42?session=" + session).is(200).read(&count)
 		if count.Released != 2 {
 			t.Errorf("released %d", count.Released)
 		}

@@ -76,6 +76,10 @@ func (s *secrets) acquire(kind, run, fields string) *answer {
 		fields+`,"run_id":"@","reason":"@-reason","session":"`+s.sessions[run]+`"`)
 }
 
+func (s *secrets) release(kind, run, fields string) {
+	s.post(s.owner, kind+"/release", run, fields+`,"run_id":"@","session":"`+s.sessions[run]+`"`).is(200)
+}
+
 func (s *secrets) run(run string) (state api.RunState) {
 	s.owner.get("/v1/runs/secret-" + run).is(200).read(&state)
 	return state
@@ -90,18 +94,18 @@ func (s *secrets) intervene(path, run, fields string) {
 // plantQueue gives a name a failure in its history, a holder, and requests of each rank.
 func (s *secrets) plantQueue(kind, name string) {
 	s.acquire(kind, kind+"-failed", name).is(200)
-	s.post(s.owner, kind+"/release", kind+"-failed", name+`,"run_id":"@","failure":"@-failure"`).is(200)
+	s.release(kind, kind+"-failed", name+`,"failure":"@-failure"`)
 	s.acquire(kind, kind+"-holder", name).is(200)
 	s.acquire(kind, kind+"-waiter", name+andWait).is(202)
 	s.acquire(kind, kind+"-first", name+andWait+`,"first":true`).is(202)
 	s.acquire(kind, kind+"-withdrawn", name+andWait).is(202)
-	s.post(s.owner, kind+"/release", kind+"-withdrawn", name+`,"run_id":"@"`).is(200)
+	s.release(kind, kind+"-withdrawn", name)
 	promoted := kind + "-promoted"
 	s.acquire(kind, promoted, name+andWait).is(202)
 	s.intervene("promote", promoted, fmt.Sprintf(`%s,"request":%d`, name, s.run(promoted).Request.Request))
 }
 
-// plantEndings leaves lock delays after a break and an expiry, a window, and a kept hold.
+// plantEndings leaves lock delays after a break and an expiry, a window, a kept hold, and a run that is stopping.
 func (s *secrets) plantEndings() {
 	const name = `"ref":"` + secretEnded + `"`
 	s.open("expired", "1s")
@@ -110,9 +114,13 @@ func (s *secrets) plantEndings() {
 	s.acquire("locks", "broken", name+`,"limit":4`).is(200)
 	s.intervene("locks/break", "broken", fmt.Sprintf(`%s,"token":%d`, name, s.run("broken").Holds[0].Token))
 	s.acquire("locks", "window", name+`,"limit":4,"min_hold":"1h"`).is(200)
-	s.post(s.owner, "locks/release", "window", name+`,"run_id":"@"`).is(200)
+	s.release("locks", "window", name)
 	s.acquire("locks", "kept", name+`,"limit":4,"keep_on_failure":"1h"`).is(200)
-	s.post(s.owner, "locks/release", "kept", name+`,"run_id":"@","failure":"@-failure"`).is(200)
+	s.release("locks", "kept", name+`,"failure":"@-failure"`)
+	// A shared hold has no lock delay, so its name waits for the run to stop.
+	const shared = `"ref":"` + secretEnded + `/shared"`
+	s.acquire("locks", "stopping", shared+`,"mode":"shared"`).is(200)
+	s.intervene("locks/break", "stopping", fmt.Sprintf(`%s,"token":%d`, shared, s.run("stopping").Holds[0].Token))
 }
 
 func (s *secrets) plantTreeLock() {
@@ -171,6 +179,8 @@ func (s *secrets) plantAcrossTheBorder(public *harness) {
 	s.post(public, "locks/acquire", "both", `"run_id":"both","refs":[{"ref":"site/lab/@"},{"ref":"site/other"}]`).is(200)
 	s.post(public, "locks/acquire", "",
 		`"run_id":"both","refs":[{"ref":"`+secretRef+`"},{"ref":"`+openDevice+`"}]`+waits).is(202)
+	s.post(public, "locks/acquire", "duplicate", `"run_id":"both","session":"`+public.open("24h")+`",`+
+		`"refs":[{"ref":"site/lab/@"},{"ref":"`+openDevice+`"}]`+andWait).is(202)
 	s.post(public, "locks/acquire", "", `"run_id":"tree","ref":"site","scope":"tree"`+waits).is(202)
 }
 

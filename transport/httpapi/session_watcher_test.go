@@ -8,6 +8,7 @@ import (
 
 func TestWhatASessionLosesIsToldOverItsStream(t *testing.T) {
 	withStream(t, func(t *testing.T, h *harness, k *streamClient) {
+		h = h.as(clientA) // so that a hold can move between the sessions
 		kept, other, closed := h.open("10s"), h.open("1h"), h.open("1h")
 		k.send(`[{"id":1,"path":"/v1/sessions/` + kept + `/keepalive"},{"id":2,"path":"/v1/sessions/keepalive","body":{"ids":["` + kept + `","` + closed + `"]}}]`)
 		k.answer()

@@ -168,7 +168,7 @@ func TestAStreamCarriesEveryCommandAndQueryOfTheAPI(t *testing.T) {
 			{`"path":"/v1/sessions/` + session.ID + `/keepalive"`, 200, `"ttl_ms":60000`},
 			{`"path":"/v1/sessions/keepalive","body":{"ids":["` + session.ID + `","x"]}`, 200, `"gone":["x"]`},
 			{`"path":"/v1/locks/break","body":{"ref":"b","token":3,"reason":"why"}`, 200, `"result":"broken"`},
-			{`"method":"DELETE","path":"/v1/runs/r"`, 200, `{"released":1}`},
+			{`"method":"DELETE","path":"/v1/runs/r?session=` + session.ID + `"`, 200, `{"released":1}`},
 			{`"method":"DELETE","path":"/v1/sessions/` + session.ID + `"`, 200, `{"released":0}`},
 		} {
 			id := uint64(i + 2)
@@ -256,8 +256,8 @@ func TestACancelledWaitIsNotAnsweredAndStaysQueued(t *testing.T) {
 		k.send(`[{"id":1,"cancel":true},{"id":99,"cancel":true},` + wait(2, "c") + `,{"id":2,"cancel":true}]`)
 		synctest.Wait()
 		h.post("/v1/keys/release", `{"key":"k","run_id":"a"}`).is(200)
-		h.post("/v1/keys/release", `{"key":"k","run_id":"b"}`).is(200)
-		h.post("/v1/keys/release", `{"key":"k","run_id":"c"}`).is(200)
+		h.post("/v1/keys/release", `{"key":"k","run_id":"b","session":"`+session+`"}`).is(200)
+		h.post("/v1/keys/release", `{"key":"k","run_id":"c","session":"`+session+`"}`).is(200)
 		k.send(`[{"id":3,"method":"GET","path":"/v1/keys/k"}]`)
 		m := k.answer()
 		if m.ID == 2 && m.Status == 202 {
