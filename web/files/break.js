@@ -7,8 +7,11 @@ import { ask, reasonField } from "./dialog.js";
 import { h } from "./dom.js";
 import { count, duration, fact, holder, linked, nameText, ownReason, path, text, time } from "./format.js";
 
-// askToBreak takes the state of the lock, and the summaries of the references below it.
-export async function askToBreak(name, hold, state, below, reason) {
+// From this level, a break waits maxStoppingMS for the holder to let go, and keeps its min-hold (rules 20 and 33).
+const levelOfStopping = 6, maxStoppingMS = 10000;
+
+// askToBreak takes the state of the lock, the summaries of the references below it, and the cluster's level.
+export async function askToBreak(name, hold, { state, below = [], level, reason }) {
   // Only users who may read all names see the sessions of others.
   const session = hold.session ? await get(`sessions/${hold.session}`).catch(() => null) : { lock_delay_ms: 0 };
   ask({
@@ -18,10 +21,8 @@ export async function askToBreak(name, hold, state, below, reason) {
       fact("Its owner", hold.session
         ? "is told within a keepalive. lockctl run then stops its command. Until then the work continues."
         : "is not told, because the hold has no session. If it is still running, it continues."),
-      hold.min_hold_until && !hold.until_success && fact("Its min-hold",
-        h("b", { class: "warn" }, "is cancelled, too, so the job can run again"),
-        " before ", time(hold.min_hold_until), ". To prevent that, stop the job on its host instead."),
-      fact("Next", next(hold, state, below), (hold.mode === "exclusive" || hold.limit) && delay(session)),
+      hold.min_hold_until && !hold.until_success && excludes(hold) && fact("Its min-hold", minHold(hold, level)),
+      fact("Next", next(hold, state, below), delay(hold, session, level)),
       fact("Token", `${hold.token}. A later holder has a different token and is not affected.`)),
     fields: reasonField("Your reason, for the history of the lock", true, reason),
     confirm: "Break", isDangerous: true, gone: "This hold has already ended.",
@@ -102,7 +103,28 @@ function next(hold, state, below) {
   return [holder(first), hasOthers ? ", which also waits for others." : "."];
 }
 
-function delay(session) {
-  if (!session) return " If the holder has a lock delay, the lock stays blocked for that time first.";
-  return session.lock_delay_ms > 0 && ` The lock stays blocked for ${duration(session.lock_delay_ms)} first.`;
+// excludes reports whether a min-hold and a lock delay apply to a hold.
+const excludes = ({ mode, limit }) => mode === "exclusive" || limit > 0;
+
+function minHold({ min_hold_until }, level) {
+  if (level >= levelOfStopping) {
+    return [h("b", {}, "stays, so the job cannot run again"), " before ", time(min_hold_until),
+      ". To run it sooner, unblock the name after the break."];
+  }
+  return [h("b", { class: "warn" }, "is cancelled, too, so the job can run again"), " before ", time(min_hold_until),
+    ". To prevent that, stop the job on its host instead."];
+}
+
+// delay says how long the lock stays blocked after the break. session is null if the user may not read it.
+function delay(hold, session, level) {
+  const mayHaveDelay = excludes(hold) && !session;
+  const delayMS = excludes(hold) && session ? session.lock_delay_ms : 0;
+  const waitsForOwner = level >= levelOfStopping && hold.session && delayMS < maxStoppingMS;
+  if (waitsForOwner) {
+    return [` The lock stays blocked until its owner has stopped, for ${duration(maxStoppingMS)} at most.`,
+      mayHaveDelay && " A lock delay can make that longer.",
+      delayMS > 0 && ` If it stops sooner, its lock delay of ${duration(delayMS)} follows.`];
+  }
+  if (mayHaveDelay) return " If the holder has a lock delay, the lock stays blocked for that time first.";
+  return delayMS > 0 && ` The lock stays blocked for ${duration(delayMS)} first.`;
 }

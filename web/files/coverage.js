@@ -4,7 +4,7 @@ import { linkToLock } from "./address.js";
 import { get } from "./api.js";
 import { checkField, setField } from "./dialog.js";
 import { h } from "./dom.js";
-import { count, number, path, program, separated } from "./format.js";
+import { blockedUntil, count, number, path, program, separated } from "./format.js";
 import { hasWildcard, isKnown, likelyNames, readCoverage } from "./names.js";
 
 const maxNames = 8, maxRunning = 3;
@@ -46,7 +46,7 @@ export async function coveragePreview({ ref: typed }) {
       checkField("anyway", "Use this name anyway"));
   }
   const running = work.running.slice(0, maxRunning)
-    .map((hold) => [path(hold.ref), " (", hold.run_id ? program(hold) : "lock delay", ")"]);
+    .map((hold) => [path(hold.ref), " (", hold.run_id ? program(hold) : blockedUntil(hold), ")"]);
   return h("div", { class: "covers" },
     h("p", {}, h("b", {}, "It covers ", isPartial && "at least ", count(names.length, "known name"), ": "),
       firstOf(names.slice(0, maxNames).map(path), names.length), "."),

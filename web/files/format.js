@@ -104,14 +104,21 @@ export const ownReason = ({ reason, failure }) => reason !== `kept after a failu
 export const passes = ({ through, also_through = [] }) =>
   ["goes through ", separated(", ", [through, ...also_through].map(path))];
 
-// A hold without a run has ended, and keeps its name blocked for its min-hold or a lock delay.
+// A hold without a run has ended, and keeps its name blocked: for its min-hold, for a lock delay, or after a break
+// until its job has stopped.
 export const hasEnded = (hold) => Boolean(hold) && !hold.run_id;
 
 // finished says how such a hold has ended, in one word.
 export const finished = ({ ended }) => (["expired", "broken"].includes(ended) ? ended : "finished");
 
-export const blockedUntil = ({ min_hold_until }) =>
-  (min_hold_until ? ["blocked until ", time(min_hold_until)] : "blocked by a lock delay");
+export function blockedUntil({ min_hold_until, stopping_run_id }) {
+  if (min_hold_until) return ["blocked until ", time(min_hold_until)];
+  return stopping_run_id ? "blocked until its job has stopped" : "blocked by a lock delay";
+}
+
+// sameRun marks a request that waits for another client of its own run (rule 32).
+export const sameRun = ({ same_run }) =>
+  same_run && h("div", { class: "sub warn" }, "the same run is at work elsewhere");
 
 // table takes the names of the columns. Those in numeric are aligned to the right.
 export function table(label, columns, numeric, rows, kind) {

@@ -36,13 +36,15 @@ function narrowed(level, runs) {
 async function findRuns(state, consistency) {
   const runs = [];
   const holds = [...state.holders, ...(state.covered_by ?? [])].filter((hold) => hold.run_id);
+  // A duplicate would share the box of its original, which would then seem to wait for itself.
+  const waiters = state.waiters.filter((wait) => !wait.same_run);
   let isCut = holds.length > maxHolders || state.waiter_count > maxWaiters;
   const find = (id, user = "nobody") => runs.find((run) => run.id === id && run.user === user);
   const add = (id, user = "nobody") => find(id, user) ?? runs[runs.push({ id, user, blockers: [], role: "in the way" }) - 1];
   const addHere = ({ run_id, user, client }, fields) =>
     Object.assign(add(run_id, user), { isHere: true, client }, fields);
   for (const hold of holds.slice(0, maxHolders)) addHere(hold, { holds: true, role: "holds" });
-  for (const wait of state.waiters.slice(0, maxWaiters)) addHere(wait, { request: wait, role: "waits" });
+  for (const wait of waiters.slice(0, maxWaiters)) addHere(wait, { request: wait, role: "waits" });
   for (const run of runs) { // the list grows meanwhile
     if (!run.request) await describe(run, consistency);
     run.request?.blocked_by.forEach((id, i) => {

@@ -46,7 +46,8 @@ export async function lock(name, status, access) {
     mayLock && mayRelease(hold, access) && button("plain", "Change expiry …", () => askToExtend(name, hold)),
     mayBreak && !mayRelease(hold, access) && isLiftable(hold) &&
       button("primary", "Release …", () => askToLift(name, hold)),
-    mayBreak && button("danger", "Break …", () => askToBreak(name, hold, state, references)),
+    mayBreak &&
+      button("danger", "Break …", () => askToBreak(name, hold, { state, below: references, level: status.level })),
   ];
   const blockedNotice = (hold) => h("div", { class: "hold", "data-key": `blocked ${hold.token}` },
     blockedFacts(hold, endings),

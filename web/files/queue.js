@@ -4,7 +4,7 @@ import { linkToLock } from "./address.js";
 import { get } from "./api.js";
 import { h } from "./dom.js";
 import {
-  brokenBy, details, duration, joined, linked, number, passes, path, program, separated, sub, text, time,
+  brokenBy, details, duration, joined, linked, number, passes, path, program, sameRun, separated, sub, text, time,
 } from "./format.js";
 
 const maxBlockers = 3;
@@ -15,8 +15,9 @@ const maxPools = 5, maxPoolNames = 8;
 export async function queue(state, consistency, action) {
   const pools = new Map(await Promise.all(state.waiters.filter((wait) => wait.pool_size).slice(0, maxPools)
     .map(async (wait) => [wait, await poolOf(wait, consistency)])));
-  const known = [...state.holders, ...state.waiters, ...(state.covered_by ?? []), ...(state.waiting_above ?? [])];
-  return state.waiters.map((wait) => h("li", { "data-key": `${wait.user} ${wait.run_id}` },
+  const known = [...state.holders, ...state.waiters, ...(state.covered_by ?? []), ...(state.waiting_above ?? [])]
+    .filter((other) => !other.same_run); // a duplicate blocks no request
+  return state.waiters.map((wait) => h("li", { "data-key": `request ${wait.request}` },
     h("span", { class: "sub" }, number(wait.position)),
     h("div", {}, program(wait),
       sub(details(wait, linked(wait.reason), ...wishes(wait))),
@@ -26,6 +27,7 @@ export async function queue(state, consistency, action) {
         wait.any ? "skips what is frozen: " : "waits for the freeze of ", separated(", ", wait.frozen_by.map(path))),
       wait.parked && h("div", { class: "sub warn" },
         `parked: fewer than ${wait.any} of its names are in service, so others may pass it`),
+      sameRun(wait),
       sub(joined(behind(wait, known), wait.hidden && "also wants locks that you may not read")),
       action(wait)),
     h("span", { class: "sub" }, time(Date.now() - wait.waited_ms, duration(wait.waited_ms)))));

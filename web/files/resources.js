@@ -5,8 +5,8 @@ import { get } from "./api.js";
 import { askToBreak, askToLift, isLiftable } from "./break.js";
 import { h } from "./dom.js";
 import {
-  blockedUntil, commands, duration, hasEnded, joined, linked, number, ownReason, path, program, sub, table, text,
-  timeLeft,
+  blockedUntil, commands, duration, hasEnded, joined, linked, number, ownReason, path, program, sameRun, sub, table,
+  text, timeLeft,
 } from "./format.js";
 import { askToFreezeDevice, askToUnfreeze } from "./freeze.js";
 import { askToBorrow, askToRelease, askToRepair, mayBreakSome, mayHoldSomeTree, mayRelease } from "./hold.js";
@@ -65,10 +65,10 @@ function row(resource, status, access) {
         hold.ends_at && `${timeLeft(hold.ends_at)} left`)),
       trackRecord(resource)),
     h("td", {}, labelList(resource)),
-    h("td", { class: "num" }, status.leader && actions(resource, hold, access)));
+    h("td", { class: "num" }, status.leader && actions(resource, hold, status, access)));
 }
 
-function actions({ ref, state, freezes = [] }, hold, access) {
+function actions({ ref, state, freezes = [] }, hold, { level }, access) {
   const button = (label, onclick) => onclick && h("button", { class: "plain", "data-key": label, onclick }, label);
   const name = { ref };
   const isHere = hold?.ref === ref && hold.run_id && !hold.session;
@@ -84,7 +84,8 @@ function actions({ ref, state, freezes = [] }, hold, access) {
   const freeze = freezes.find((other) => other.ref === ref);
   if (freeze) return mayBreakSome(access) && button("Unfreeze", () => askToUnfreeze(freeze));
   if (!isHere) return freezes.length > 0 && takeOut; // a device can break while its whole lab is frozen
-  const takeAway = async () => askToBreak(name, hold, await get("locks", name), [], "back in service");
+  const takeAway = async () =>
+    askToBreak(name, hold, { state: await get("locks", name), level, reason: "back in service" });
   return button("Release", release || lift) || button("Break", mayBreakSome(access) && takeAway);
 }
 
@@ -101,6 +102,6 @@ function waiter(wait) {
     h("div", {}, program(wait), sub(joined(
       wait.where ? selector(wait, name) : wait.any ? [`any ${wait.any} of `, name, ` and ${wait.pool_size - 1} more`] : name,
       wait.user, linked(wait.reason), wait.first && "goes first",
-      wait.parked && h("span", { class: "warn" }, "parked")))),
+      wait.parked && h("span", { class: "warn" }, "parked"))), sameRun(wait)),
     h("span", { class: "sub" }, duration(wait.waited_ms)));
 }

@@ -46,7 +46,7 @@ func TestOldestFirstBeginsWithAHungJob(t *testing.T) {
 
 	b.show("ref=jobs/invoices")
 	b.clickOn("Break …")
-	b.sees("dialog", "Its min-hold is cancelled, too, so the job can run again before ")
+	b.sees("dialog", "Its min-hold stays, so the job cannot run again before ")
 	b.look("break-min-hold")
 }
 

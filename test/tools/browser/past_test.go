@@ -2,6 +2,7 @@ package browser
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -15,6 +16,8 @@ import (
 	"lockd/api"
 	node "lockd/cluster"
 	"lockd/cluster/raftstore"
+	"lockd/fsm"
+	"lockd/gate"
 	"lockd/test/real"
 	"lockd/transport/httpapi"
 )
@@ -30,15 +33,52 @@ type pastNode struct {
 	behind  atomic.Int64
 }
 
+const pastNodeID = "n1-00000001"
+
 func newPastNode(t *testing.T, ago time.Duration) *pastNode {
-	const id = "n1-00000001"
+	n := startPastNode(t, ago, emptyStores())
+	n.awaitOK("/readyz")
+	return n
+}
+
+// newNodeAtLevel restores an empty table of an older level, because a new cluster begins at the highest.
+func newNodeAtLevel(t *testing.T, level uint32) *pastNode {
+	former, stores := fsm.New(fsm.Config{}), emptyStores()
+	raise := fsm.AppendCommand(nil, &gate.Command{Op: &gate.RaiseLevel{Level: level}})
+	former.Apply(&raft.Log{Index: 1, Term: 1, Data: fsm.AppendBatch(nil, &fsm.Batch{Commands: [][]byte{raise}})})
+	state, err := former.SuccessorState(0, 100, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	alone := raft.Configuration{Servers: []raft.Server{{ID: pastNodeID, Address: pastNodeID}}}
+	_, addresses := raft.NewInmemTransport("")
+	sink, err := stores.Snapshots.Create(raft.SnapshotVersionMax, state.Index, 1, alone, state.Index, addresses)
+	if err == nil {
+		err = errors.Join(state.Write(sink), sink.Close(), stores.Stable.SetUint64([]byte("CurrentTerm"), 1))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	n := startPastNode(t, 0, stores)
+	n.awaitOK("/leader")
+	n.post("/v1/thaw", `{"now":true}`)
+	n.awaitOK("/readyz")
+	return n
+}
+
+func emptyStores() *raftstore.Stores {
+	store := raft.NewInmemStore()
+	return &raftstore.Stores{Log: store, Stable: store, Snapshots: raft.NewInmemSnapshotStore()}
+}
+
+func startPastNode(t *testing.T, ago time.Duration, stores *raftstore.Stores) *pastNode {
 	n := &pastNode{t: t}
 	n.moveTo(ago)
-	store, config := raft.NewInmemStore(), node.DefaultConfig()
-	config.ID, config.Voters = id, []string{id}
+	config := node.DefaultConfig()
+	config.ID, config.Voters = pastNodeID, []string{pastNodeID}
 	config.ClientURL = "http://n1.test"
-	_, config.Transport = raft.NewInmemTransport(id)
-	config.Stores = &raftstore.Stores{Log: store, Stable: store, Snapshots: raft.NewInmemSnapshotStore()}
+	_, config.Transport = raft.NewInmemTransport(pastNodeID)
+	config.Stores = stores
 	config.Clock, config.Reader = n.now, httpapi.NewReader(n.now)
 	config.OnFatal = func(err error) { t.Error(err) }
 	started, err := node.Start(config)
@@ -61,8 +101,11 @@ func newPastNode(t *testing.T, ago time.Duration) *pastNode {
 		server.Close()
 	})
 	n.url, n.handler = listener.URL, server
-	real.Await(t, patience, "a leader", func() bool { return n.send("GET", "/readyz", "").Code == http.StatusOK })
 	return n
+}
+
+func (n *pastNode) awaitOK(path string) {
+	real.Await(n.t, patience, path, func() bool { return n.send("GET", path, "").Code == http.StatusOK })
 }
 
 func (n *pastNode) now() time.Time { return time.Now().Add(-time.Duration(n.behind.Load())) }
