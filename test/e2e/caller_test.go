@@ -22,6 +22,8 @@ type caller struct {
 	c     *real.Cluster
 	nodes []*real.Node
 	turn  int
+	// clientID is sent with each call, unless it is empty.
+	clientID string
 }
 
 func newCaller(tb testing.TB, c *real.Cluster) *caller { return &caller{tb: tb, c: c, nodes: c.Nodes} }
@@ -52,7 +54,7 @@ func (k *caller) attempt(method, path string, body any) (*reply, error) {
 			}
 		}
 	}
-	client := httpcall.Client{HTTP: k.c.HTTP, Timeout: callTimeout, Inspect: check}
+	client := httpcall.Client{HTTP: k.c.HTTP, Timeout: callTimeout, Inspect: check, ClientID: k.clientID}
 	r := client.Do(context.Background(), method, node.URL+path, body)
 	return &reply{r, k.tb}, r.Err
 }

@@ -22,6 +22,8 @@ type Client struct {
 	Timeout time.Duration
 	// Token is an API token.
 	Token string
+	// ClientID is sent as api.HeaderClientID.
+	ClientID string
 	// Once keeps net/http from sending a body again on another connection.
 	Once bool
 	// Inspect sees each response before its body is read. If it reads the body, it must replace it.
@@ -54,6 +56,9 @@ func (c Client) Do(ctx context.Context, method, url string, body any) Response {
 	}
 	if c.Token != "" {
 		request.Header.Set("Authorization", "Bearer "+c.Token)
+	}
+	if c.ClientID != "" {
+		request.Header.Set(api.HeaderClientID, c.ClientID)
 	}
 	if c.Once {
 		request.GetBody = nil
