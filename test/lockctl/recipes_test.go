@@ -79,9 +79,10 @@ var recipesWithServers = map[string]struct {
 // recipesWithTargets are the pages that need sshd or databases. They keep the CPUs busy, so they do not
 // run beside the others.
 var recipesWithTargets = map[string]func(t *testing.T, page string){
-	"ansible.md": testAnsible,
-	"daemons.md": testDaemons,
-	"fencing.md": testFencing,
+	"ansible.md":    testAnsible,
+	"daemons.md":    testDaemons,
+	"dispatcher.md": testDispatcher,
+	"fencing.md":    testFencing,
 }
 
 // jenkinsCheck runs the sh step of the Jenkinsfile. abort signals the processes of a step as Jenkins's
