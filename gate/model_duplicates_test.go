@@ -11,21 +11,21 @@ import (
 // maxDeferred is how many deferred requests a run may have (rule 32).
 const maxDeferred = 16
 
-// sender is the client of a command, or of a waiting request (rule 32).
-type sender struct {
+// origin is the client of a command, or of a waiting request (rule 32).
+type origin struct {
 	session gate.SessionID
 	id      gate.ClientID
 }
 
-func (m *model) senderOf(session gate.SessionID, header gate.ClientID) sender {
+func (m *model) senderOf(session gate.SessionID, header gate.ClientID) origin {
 	if s := m.session(session); s != nil {
 		header = cmp.Or(header, s.ClientID)
 	}
-	return sender{session: session, id: header}
+	return origin{session: session, id: header}
 }
 
 // isElsewhere reports whether the records of a session belong to another client than from.
-func (m *model) isElsewhere(id gate.SessionID, from sender) bool {
+func (m *model) isElsewhere(id gate.SessionID, from origin) bool {
 	s := m.session(id)
 	switch {
 	case id.IsZero() || id == from.session:
@@ -57,7 +57,7 @@ func (m *model) clashes(r gate.Request, others ...gate.Want) bool {
 }
 
 // clashingHolds lists the holds of r's run that are elsewhere for from, and with which r clashes.
-func (m *model) clashingHolds(r gate.Request, from sender) []gate.Hold {
+func (m *model) clashingHolds(r gate.Request, from origin) []gate.Hold {
 	return those(m.holds, func(h gate.Hold) bool {
 		return h.Run == r.Run && m.isElsewhere(h.Session, from) && m.clashes(r, strength(h)) && !m.selectsPast(r, h)
 	})
@@ -110,12 +110,12 @@ func (m *model) isPrivate(id gate.SessionID) bool {
 }
 
 // belongsElsewhere reports whether h is a hold that a new acquire of from cannot take over.
-func (m *model) belongsElsewhere(h gate.Hold, from sender) bool {
+func (m *model) belongsElsewhere(h gate.Hold, from origin) bool {
 	return m.isElsewhere(h.Session, from) && !m.isPrivate(h.Session)
 }
 
 // holdsAgainst is clashingHolds without those that r takes over. A deferred request takes none over.
-func (m *model) holdsAgainst(r gate.Request, from sender) []gate.Hold {
+func (m *model) holdsAgainst(r gate.Request, from origin) []gate.Hold {
 	return those(m.clashingHolds(r, from), func(h gate.Hold) bool { return r.Deferred || m.belongsElsewhere(h, from) })
 }
 
@@ -182,7 +182,7 @@ func (m *model) duplicate(r gate.Request, seq uint64, a *gate.Acquire) gate.Resu
 }
 
 // sameRun refuses a duplicate.
-func (m *model) sameRun(r gate.Request, from sender) gate.Result {
+func (m *model) sameRun(r gate.Request, from origin) gate.Result {
 	result := gate.Result{Code: gate.Occupied, Run: r.Run, Limit: r.Limit, SameRun: true}
 	for _, w := range r.Wants {
 		one := r

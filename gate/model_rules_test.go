@@ -113,7 +113,7 @@ func (m *model) freeSlot(name gate.Name) (slot uint32) {
 }
 
 // limitFor is the limit that an acquire asks for, or that of the run's hold. fits is false if it asks for less.
-func (m *model) limitFor(a *gate.Acquire, from sender) (limit uint32, fits bool) {
+func (m *model) limitFor(a *gate.Acquire, from origin) (limit uint32, fits bool) {
 	if a.Wants[0].Name.Kind != gate.Key {
 		for _, w := range m.pooled(gate.Request{Run: a.Run, Wants: a.Wants, Attributes: a.Attributes}).Wants {
 			h, holds := m.held(a.Run, w.Name)

@@ -38,7 +38,7 @@ type model struct {
 
 	// Of the command being applied:
 	now  gate.Wall
-	from sender
+	from origin
 	out  gate.Outcome
 	// Of the hold that is about to end: the session that has lost it, its failure, and what is kept of it.
 	loser   gate.Session

@@ -150,7 +150,8 @@ func (t *Table) grantRequest(r *Request, wants []Want) Result {
 		return t.refuseWaiting(r, t.builds.refusal(r))
 	}
 	if t.takesFromElsewhere(r, wants) {
-		return t.refuseWaiting(r, t.refuseDuplicate(t.senderIn(r.Session), r))
+		t.dequeue(r, nil) // first, so that the refusal does not count r as waiting
+		return t.refuseDequeued(r, t.refuseDuplicate(t.senderIn(r.Session), r))
 	}
 	t.dropRequest(r)
 	t.noteRun(r.Owner())
@@ -182,6 +183,10 @@ func (t *Table) grantRequest(r *Request, wants []Want) Result {
 // refuseWaiting ends a waiting request with that refusal, and returns it.
 func (t *Table) refuseWaiting(r *Request, refusal Result) Result {
 	t.dequeue(r, nil)
+	return t.refuseDequeued(r, refusal)
+}
+
+func (t *Table) refuseDequeued(r *Request, refusal Result) Result {
 	t.settle(r, refusal, refusal)
 	t.endIfIdle(r.Session)
 	return refusal

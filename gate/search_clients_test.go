@@ -245,7 +245,7 @@ func (w *world) cleanUp(j *job, how moveKind) {
 	}
 	hasEnded := func(h *gate.Hold) bool {
 		if h.Stopping != nil {
-			return !isStopping(trial.Peek(), h.Stopping.Token)
+			return !waitsForJob(trial.Peek(), h.Stopping.Token)
 		}
 		return h.Run != "" && !isHeld(trial.Peek(), h.Token)
 	}
@@ -311,7 +311,7 @@ func (w *world) checkOthersAreUntouched(trial *gate.Table, cmd *gate.Command, ru
 			}
 		}
 		for _, b := range j.stopping.all {
-			if !isStopping(trial.Peek(), b.token) {
+			if !waitsForJob(trial.Peek(), b.token) {
 				w.report("duplicate: its clean-up lets go for another client")
 			}
 		}

@@ -86,7 +86,7 @@ func (w *world) checkBrokenNames(granted belief) {
 	}
 }
 
-func isStopping(v *gate.View, token uint64) bool {
+func waitsForJob(v *gate.View, token uint64) bool {
 	for h := range v.AllHolds() {
 		if h.Stopping != nil && h.Stopping.Token == token {
 			return true

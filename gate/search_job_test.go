@@ -188,10 +188,10 @@ func (list *beliefs) all(yield func(nameIndex, belief) bool) {
 	}
 }
 
-func (j *job) isWaiting() bool  { return j.request != 0 }
-func (j *job) isHolding() bool  { return j.beliefs != beliefs{} }
-func (j *job) isStopping() bool { return j.stopping != beliefs{} }
-func (j *job) isAlive() bool    { return j.isWaiting() || j.isHolding() || j.isStopping() }
+func (j *job) isWaiting() bool   { return j.request != 0 }
+func (j *job) isHolding() bool   { return j.beliefs != beliefs{} }
+func (j *job) waitsForJob() bool { return j.stopping != beliefs{} }
+func (j *job) isAlive() bool     { return j.isWaiting() || j.isHolding() || j.waitsForJob() }
 
 // acquire uses an hour for every duration. The length does not matter, because only a move fires a timer.
 func (j *job) acquire() *gate.Acquire {

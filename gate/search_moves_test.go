@@ -159,8 +159,8 @@ func (w *world) jobMoves(s *searchScope) (list []move) {
 		offer(moveFailNoKeep, outcomeMatters && j.isHolding())
 		offer(moveCancel, outcomeMatters && j.isHolding())
 		_, hasSession := w.table.Peek().Session(j.session) // a private one ends with a break of its last hold
-		offer(moveCrash, (outcomeMatters || j.isStopping()) && hasSession)
-		offer(moveClose, (outcomeMatters || j.isStopping()) && hasSession)
+		offer(moveCrash, (outcomeMatters || j.waitsForJob()) && hasSession)
+		offer(moveClose, (outcomeMatters || j.waitsForJob()) && hasSession)
 	}
 	return list
 }

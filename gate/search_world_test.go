@@ -304,7 +304,7 @@ func (w *world) startAndFail(m move) {
 
 // finish lets a job stop working or waiting.
 func (w *world) finish(live *job, how moveKind) {
-	if live.isStopping() && how != moveCrash && how != moveClose {
+	if live.waitsForJob() && how != moveCrash && how != moveClose {
 		w.letGo(live)
 	}
 	j := *live
@@ -346,7 +346,7 @@ func (w *world) finish(live *job, how moveKind) {
 
 // pruneIfInUse handles a session that has served two commands of a run.
 func (w *world) pruneIfInUse(session gate.SessionID) {
-	if slices.ContainsFunc(w.jobs, func(j job) bool { return j.session == session && (j.isHolding() || j.isStopping()) }) {
+	if slices.ContainsFunc(w.jobs, func(j job) bool { return j.session == session && (j.isHolding() || j.waitsForJob()) }) {
 		w.isPruned = true
 	}
 }
