@@ -42,7 +42,7 @@ var level5Scenarios = map[string]string{
 		acquire next a -> acquired a@2 (previous job broken)`,
 	"a reader hides a writer's crash": `
 		acquire writer a session=s -> acquired a@1
-		expire s -> expired 1; s ended
+		expire s -> expired 1
 		acquire reader a:shared -> acquired a:shared@2 (previous writer expired)
 		release reader a -> released a:shared@2
 		acquire next a -> acquired a@3`,

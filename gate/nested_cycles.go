@@ -42,7 +42,7 @@ func (n *nestedSearch) add(c claim) {
 		outer = append(outer, Owner{c.Caller.User, run})
 	}
 	if len(outer) > 0 {
-		n.blockers(c, n.state.isFull, func(h *Hold) {
+		n.blockers(c, func(h *Hold) {
 			if slices.Contains(outer, h.Owner()) {
 				outer = nil
 			}
@@ -51,9 +51,9 @@ func (n *nestedSearch) add(c claim) {
 	n.awaitedBy[c.Owner()] = outer
 }
 
-// blockers calls yield for the holds that c may have to wait for, while the budget lasts. Shared holds on
-// the i-th name are among them if countsSharers says so.
-func (n *nestedSearch) blockers(c claim, countsSharers func(c claim, i int) bool, yield func(*Hold)) {
+// blockers calls yield for the holds that c may have to wait for, while the budget lasts. Shared holds
+// count only on a name that is full.
+func (n *nestedSearch) blockers(c claim, yield func(*Hold)) {
 	look := func(h *Hold) bool {
 		n.budget.chargeKnownHold()
 		if !h.isClosed() && !n.state.isDisowned(h.Session) {
@@ -65,7 +65,7 @@ func (n *nestedSearch) blockers(c claim, countsSharers func(c claim, i int) bool
 		if !c.has(i) {
 			n.state.blockingHolds(c.Request, w, look)
 		}
-		if w.Name.Kind == Reference && countsSharers(c, i) {
+		if w.Name.Kind == Reference && n.state.isFull(c, i) {
 			n.state.sharers(w.Name, look)
 		}
 	}
@@ -105,7 +105,7 @@ func (n *nestedSearch) cycle() []*Hold {
 	var found []*Hold
 	for queue := []step{{claim: n.remaining[0].claim}}; len(queue) > 0 && found == nil; queue = queue[1:] {
 		from := queue[0]
-		n.blockers(from.claim, n.state.needsRoom, func(h *Hold) {
+		n.blockers(from.claim, func(h *Hold) {
 			for _, x := range n.remaining {
 				run := x.Owner()
 				if seen[run] || run != h.Owner() && !slices.Contains(n.awaitedBy[run], h.Owner()) {

@@ -30,13 +30,13 @@ func (k *checker) checkDeadlock(cmd *gate.Command, result *gate.Result) {
 func (k *checker) closesCycle(x *request, onlyCertain bool) bool {
 	runs := k.runsInTheWay(x, onlyCertain)
 	for i := 0; i < len(runs); i++ {
-		if k.waitsFor(runs[i], x) {
+		if k.waitsFor(runs[i], x, onlyCertain) {
 			return true
 		}
 		for j := range k.requests {
 			q := &k.requests[j]
 			isActive := !q.deferred && q.run != x.run && !k.hasExpired(q.session)
-			if !isActive || !k.waitsFor(runs[i], q) {
+			if !isActive || !k.waitsFor(runs[i], q, onlyCertain) {
 				continue
 			}
 			for _, run := range k.runsInTheWay(q, onlyCertain) {
@@ -49,12 +49,13 @@ func (k *checker) closesCycle(x *request, onlyCertain bool) bool {
 	return false
 }
 
-// waitsFor reports whether a run cannot finish before the request has ended.
-func (k *checker) waitsFor(run string, x *request) bool {
+// waitsFor reports whether a run cannot finish before the request has ended. That is certain only if no
+// outer run can be in the way, and possible unless one certainly is.
+func (k *checker) waitsFor(run string, x *request, onlyCertain bool) bool {
 	if run == x.run || !x.isPartOf(run) {
 		return run == x.run
 	}
-	return !slices.ContainsFunc(k.runsInTheWay(x, false), x.isPartOf)
+	return !slices.ContainsFunc(k.runsInTheWay(x, !onlyCertain), x.isPartOf)
 }
 
 // runsInTheWay returns the other runs for whose holds a request waits.

@@ -96,20 +96,37 @@ func (k *checker) clashes(x *request, w gate.Want) bool {
 	return slices.ContainsFunc(k.claims(x), func(claim gate.Want) bool { return clash(claim, w) })
 }
 
+// mayGet reports whether x could get something that clashes with h. A selector passes the single names that it
+// neither matches nor has got before, unless it could strengthen a tree above them.
+func (k *checker) mayGet(x *request, h *hold) bool {
+	if !k.clashes(x, h.want) {
+		return false
+	}
+	if x.attributes.Select == "" || h.want.Scope == gate.Tree || h.Select == x.attributes.Select {
+		return true
+	}
+	isBetween := func(tree hold) bool {
+		return tree.run == x.run && tree.want.Scope == gate.Tree &&
+			isAbove(x.wants[0].Name, tree.want.Name) && isAbove(tree.want.Name, h.want.Name)
+	}
+	return slices.ContainsFunc(k.holds, isBetween) ||
+		slices.ContainsFunc(k.matching(x), func(w gate.Want) bool { return w.Name == h.want.Name })
+}
+
 // clashesWithHold reports whether x clashes with a hold that its run has elsewhere.
 func (k *checker) clashesWithHold(x *request, from sender, withPrivate bool) bool {
 	return slices.ContainsFunc(k.holds, func(h hold) bool {
 		if h.run != x.run || !k.isElsewhere(h.session, from) {
 			return false
 		}
-		return (withPrivate || !k.sessions[h.session].private) && k.clashes(x, h.want)
+		return (withPrivate || !k.sessions[h.session].private) && k.mayGet(x, &h)
 	})
 }
 
 // clashesWithLeftOver reports whether x clashes with a hold of its run whose session has expired.
 func (k *checker) clashesWithLeftOver(x *request) bool {
 	return slices.ContainsFunc(k.holds, func(h hold) bool {
-		return h.run == x.run && k.hasExpired(h.session) && k.clashes(x, h.want)
+		return h.run == x.run && k.hasExpired(h.session) && k.mayGet(x, &h)
 	})
 }
 
