@@ -56,7 +56,8 @@ func (k *checker) awaitHolder(blocked *hold, broken hold, o *gate.Outcome) {
 		k.w.fail("break", "the break of token %d of %s does not wait for it: %v", broken.token, broken.run, o.Timers)
 	}
 	blocked.delayed = true
-	blocked.stopping = &stopping{hold: broken, lockDelay: k.sessions[broken.session].lockDelay}
+	session := k.sessions[broken.session]
+	blocked.stopping = &stopping{hold: broken, lockDelay: session.lockDelay, isPrivate: session.private}
 	fastestClock := time.Duration(million + k.w.params.drift)
 	k.stoppingUntil[broken.token] = k.w.now + maxStopping*million/fastestClock
 }
@@ -65,6 +66,8 @@ func (k *checker) awaitHolder(blocked *hold, broken hold, o *gate.Outcome) {
 type stopping struct {
 	hold
 	lockDelay time.Duration
+	// isPrivate says that its session was a private one, which may have ended with the break.
+	isPrivate bool
 }
 
 // holdersLetGo checks that a command ends the wait for a holder if, and only if, that holder lets go.
@@ -74,7 +77,7 @@ func (k *checker) holdersLetGo(p *proposal, o *gate.Outcome, isRepeat bool) {
 		if h.stopping == nil {
 			continue
 		}
-		may, must := k.letsGo(p.cmd, o, &h.stopping.hold, isRepeat)
+		may, must := k.letsGo(p.cmd, o, h.stopping, isRepeat)
 		at := slices.IndexFunc(o.Timers, func(t gate.Timer) bool { return t.Kind == gate.LockDelay && t.ID == h.token })
 		if at < 0 {
 			if must {
@@ -102,7 +105,7 @@ func (k *checker) holdersLetGo(p *proposal, o *gate.Outcome, isRepeat bool) {
 
 // letsGo reports whether a command may end the wait for a broken hold, and whether it must. A large session ends over
 // several entries, and a release of several names might have failed for another of them.
-func (k *checker) letsGo(cmd *gate.Command, o *gate.Outcome, broken *hold, isRepeat bool) (may, must bool) {
+func (k *checker) letsGo(cmd *gate.Command, o *gate.Outcome, broken *stopping, isRepeat bool) (may, must bool) {
 	hasEvent := func(kind gate.EventKind) bool {
 		return slices.ContainsFunc(o.Events, func(ev gate.Event) bool {
 			return ev.Kind == kind && ev.Session.Number == broken.session
@@ -111,16 +114,20 @@ func (k *checker) letsGo(cmd *gate.Command, o *gate.Outcome, broken *hold, isRep
 	if k.hasExpired(broken.session) {
 		return true, hasEvent(gate.EventSessionEnded)
 	}
+	isOwn := !k.isElsewhere(broken.session, k.senderOf(cmd.Session.Number, cmd.ClientID))
+	if broken.isPrivate {
+		isOwn = cmd.Session.IsZero() || cmd.Session.Number == broken.session
+	}
 	switch op := cmd.Op.(type) {
 	case *gate.CloseSession:
 		may = cmd.Session.Number == broken.session
 		return may, may && hasEvent(gate.EventSessionClosed)
 	case *gate.Release:
-		may = !isRepeat && k.mayRelease(cmd, broken)
+		may = !isRepeat && releases(cmd, &broken.hold, isOwn)
 		isApplied := o.Result.Code == gate.NotHeld || o.Result.Code == gate.Released
 		return may, may && isApplied && len(op.Gives) == 1
 	}
-	may = !isRepeat && k.mayRelease(cmd, broken)
+	may = !isRepeat && releases(cmd, &broken.hold, isOwn)
 	return may, may && o.Result.Code == gate.RunReleased
 }
 

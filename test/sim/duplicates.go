@@ -219,7 +219,11 @@ func (k *checker) checkOwnRun(h *hold, from sender) {
 
 // mayRelease reports whether cmd is a release that names the hold, and comes from its client or has its token.
 func (k *checker) mayRelease(cmd *gate.Command, h *hold) bool {
-	isOwn := !k.isElsewhere(h.session, k.senderOf(cmd.Session.Number, cmd.ClientID))
+	return releases(cmd, h, !k.isElsewhere(h.session, k.senderOf(cmd.Session.Number, cmd.ClientID)))
+}
+
+// releases is mayRelease for a command of which isOwn says whether it comes from the hold's client.
+func releases(cmd *gate.Command, h *hold, isOwn bool) bool {
 	switch op := cmd.Op.(type) {
 	case *gate.Release:
 		return op.Run == h.run && slices.ContainsFunc(op.Gives, func(g gate.Give) bool {
