@@ -116,7 +116,7 @@ func loseServiceManager(s *scene) func() {
 }
 
 func blockSnapshots(s *scene) func() {
-	mend := s.exhaustFiles("--snapshot-interval=100ms")
+	mend := s.exhaustFiles("--snapshot-interval=100ms", "--snapshot-entries=1")
 	newTool(s, s.c).run(0, "user", "add", "ci", "--allow=lock a", "--file=-") // makes a snapshot due
 	return mend
 }
