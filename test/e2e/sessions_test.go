@@ -108,7 +108,7 @@ func TestACommandWithASeqIsAppliedOnceAcrossNodes(t *testing.T) {
 	k := newCaller(t, real.Start(t, binaries, 3))
 	ask := api.KeyAcquire{Key: "k", RunID: "r", Session: k.openSession(time.Minute), Once: api.Once{Seq: 1}}
 	first := read[api.KeyAcquired](k.post(http.StatusOK, "/v1/keys/acquire", ask))
-	k.post(http.StatusOK, "/v1/keys/release", api.KeyRelease{Key: "k", RunID: "r"})
+	k.post(http.StatusOK, "/v1/keys/release", api.KeyRelease{Key: "k", RunID: "r", Token: first.Token})
 	for range 3 {
 		if again := read[api.KeyAcquired](k.post(http.StatusOK, "/v1/keys/acquire", ask)); again != first {
 			t.Errorf("first %+v, then %+v", first, again)
