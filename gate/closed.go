@@ -116,6 +116,9 @@ func (t *Table) endTimer(kind TimerKind, token uint64) bool {
 	} else {
 		next.Delay, next.Stopping = 0, nil
 	}
+	if h.Stopping != nil {
+		t.noteRun(h.stoppingRun())
+	}
 	if next.isClosed() && next.Delay == 0 && next.Window == nil {
 		t.holdEvent(EventReleased, h, h.Reason)
 		t.free(h.strength())

@@ -122,24 +122,41 @@ func (w Want) clashesWith(other Want) bool {
 // holdsElsewhere returns the first most holds that make r a duplicate, each with the name of r that it overlaps.
 func (s *state) holdsElsewhere(from sender, r *Request, most int) (found []Conflict) {
 	run := r.Owner()
-	if !s.holdsAny(run) {
+	stopping := s.stoppingElsewhere(from, run)
+	if !s.holdsAny(run) && stopping == nil {
 		return nil
 	}
 	looksBelow := maxPassed
 	for _, w := range s.footprint(r) {
+		clashes := func(h *Hold) bool { return w.clashesWith(h.strength()) && s.mayReach(r, h) }
+		var inTheWay *Hold
+		if i := slices.IndexFunc(stopping, clashes); i >= 0 {
+			inTheWay = stopping[i]
+		}
 		s.ownHoldsAround(run, w, &looksBelow, func(h *Hold) bool {
-			mayTakeOver := !r.Deferred && s.isHandedOver(h)
-			if w.clashesWith(h.strength()) && s.isElsewhere(from, h.Session) && !mayTakeOver && s.mayReach(r, h) {
-				found = append(found, Conflict{Name: w.Name, Holders: []Hold{*h}, Waiting: s.waitingAt(w.Name)})
+			if s.keepsOut(h, from, r.Deferred) && clashes(h) {
+				inTheWay = h
 				return false
 			}
 			return true
 		})
+		if inTheWay != nil {
+			found = append(found, Conflict{Name: w.Name, Holders: []Hold{*inTheWay}, Waiting: s.waitingAt(w.Name)})
+		}
 		if len(found) == most {
 			break
 		}
 	}
 	return found
+}
+
+// keepsOut reports whether a request of from must not get what clashes with h. A deferred request takes nothing over.
+// It also waits for the hold of an expired session to end, because that may leave a kept hold with another limit.
+func (s *state) keepsOut(h *Hold, from sender, isDeferred bool) bool {
+	if isDeferred {
+		return s.isElsewhere(from, h.Session) || s.isLeftOver(h.Session)
+	}
+	return s.isElsewhere(from, h.Session) && !s.isHandedOver(h)
 }
 
 // mayReach reports whether a grant of r could clash with h, which its footprint overlaps. It is false if r is a

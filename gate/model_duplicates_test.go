@@ -59,8 +59,16 @@ func (m *model) clashes(r gate.Request, others ...gate.Want) bool {
 // clashingHolds lists the holds of r's run that are elsewhere for from, and with which r clashes.
 func (m *model) clashingHolds(r gate.Request, from origin) []gate.Hold {
 	return those(m.holds, func(h gate.Hold) bool {
-		return h.Run == r.Run && m.isElsewhere(h.Session, from) && m.clashes(r, strength(h)) && !m.selectsPast(r, h)
+		isAtWork := h.Run == r.Run && m.isElsewhere(h.Session, from) || m.stopsElsewhere(h, r.Run, from)
+		return isAtWork && m.clashes(r, strength(h)) && !m.selectsPast(r, h)
 	})
+}
+
+// stopsElsewhere reports whether h was broken, and waits for another client of the run to let go (rule 33).
+func (m *model) stopsElsewhere(h gate.Hold, run string, from origin) bool {
+	job := h.Stopping
+	return job != nil && job.Run == run && m.session(job.Session) != nil && !m.isPrivate(job.Session) &&
+		m.isElsewhere(job.Session, from)
 }
 
 // selectsPast reports whether r has conditions with which it cannot get in the way of a hold in its tree.
@@ -116,7 +124,9 @@ func (m *model) belongsElsewhere(h gate.Hold, from origin) bool {
 
 // holdsAgainst is clashingHolds without those that r takes over. A deferred request takes none over.
 func (m *model) holdsAgainst(r gate.Request, from origin) []gate.Hold {
-	return those(m.clashingHolds(r, from), func(h gate.Hold) bool { return r.Deferred || m.belongsElsewhere(h, from) })
+	return those(m.clashingHolds(r, from), func(h gate.Hold) bool {
+		return r.Deferred || h.Stopping != nil || m.belongsElsewhere(h, from)
+	})
 }
 
 // isDuplicate is rule 32 for the acquire that is being applied.

@@ -64,7 +64,7 @@ func (w *world) checkGrant(j *job, grant gate.Grant, isReentrant bool) {
 	}
 	w.checkOtherClients(j, want)
 	if startsWork && !w.worksUnder(j.run, want) {
-		w.checkBrokenNames(beliefIn(grant))
+		w.checkBrokenNames(j, beliefIn(grant))
 	}
 	if isNew && !isReentrant {
 		w.checkToldOfDamage(j, grant)

@@ -113,11 +113,17 @@ func (w *world) claims(j *job) []gate.Want {
 	return list
 }
 
-// clashesWith reports whether j asks for something that clashes with what other holds or is queued for.
+// clashesWith reports whether j asks for something that clashes with what other holds, is queued for, or has yet to
+// let go of.
 func (w *world) clashesWith(j, other *job) bool {
 	var theirs []gate.Want
 	for _, b := range other.held {
 		theirs = append(theirs, b.Want)
+	}
+	for _, b := range other.stopping.all {
+		if other.opensSession() {
+			theirs = append(theirs, b.Want)
+		}
 	}
 	if w.isQueued(other) {
 		theirs = append(theirs, w.claims(other)...)

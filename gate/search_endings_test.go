@@ -71,10 +71,10 @@ func (w *world) worksUnder(run runIndex, want gate.Want) bool {
 }
 
 // checkBrokenNames runs for each grant that starts work.
-func (w *world) checkBrokenNames(granted belief) {
+func (w *world) checkBrokenNames(starting *job, granted belief) {
 	for _, j := range w.jobs {
 		for _, b := range j.stopping.all {
-			if b.excludes(granted) {
+			if b.excludes(granted) || j.isGuardedFrom(starting) && clashInOneRun(b.Want, granted.Want) {
 				w.report("break: work starts before the holder has let go")
 			}
 		}

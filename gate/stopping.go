@@ -22,6 +22,8 @@ type Stopping struct {
 
 func (h *Hold) stoppingKey() sessionKey { return sessionKey{h.Stopping.Session.Number, h.Token} }
 
+func (h *Hold) stoppingRun() Owner { return Owner{h.User, h.Stopping.Run} }
+
 var stoppingOfSession = &cowtree.Order[sessionKey, *Hold]{
 	Rank:    func(k sessionKey) uint64 { return k.session },
 	Compare: func(h *Hold, k sessionKey) int { return cmp.Compare(h.Token, k.number) },
@@ -33,6 +35,21 @@ func (s *state) stoppingOf(h *Hold, lockDelay time.Duration) *Stopping {
 		return nil
 	}
 	return &Stopping{Run: h.Run, Session: h.Session, Token: h.Token, LockDelay: lockDelay}
+}
+
+// stoppingElsewhere returns the broken holds under which another client of the run may still be working. They keep
+// its duplicates out, which could otherwise start on another slot or device. It looks at the table's first MaxListed.
+func (s *state) stoppingElsewhere(from sender, run Owner) []*Hold {
+	if s.stopping.Len() == 0 {
+		return nil
+	}
+	var found []*Hold
+	for _, h := range first(MaxListed, s.stopping.All) {
+		if h.stoppingRun() == run && s.isElsewhere(from, h.Stopping.Session) && !s.session(h.Stopping.Session).Private {
+			found = append(found, h)
+		}
+	}
+	return found
 }
 
 // letGoOfNames stops waiting for the job that has sent a release, at each name of the release.
@@ -73,7 +90,7 @@ func (t *Table) letGoOfRun(from sender, run Owner) {
 // isLetGoBy reports whether a release of run with token, which may be zero, would have ended h before its break.
 func (s *state) isLetGoBy(h *Hold, from sender, run Owner, token uint64) bool {
 	job := h.Stopping
-	if job == nil || run != (Owner{h.User, job.Run}) {
+	if job == nil || run != h.stoppingRun() {
 		return false
 	}
 	if token != 0 {
@@ -105,6 +122,7 @@ func (t *Table) letGo(h *Hold) {
 		t.endTimer(LockDelay, h.Token)
 		return
 	}
+	t.noteRun(h.stoppingRun())
 	next := *h
 	next.Stopping, next.Delay = nil, lockDelay
 	t.dropHold(h)

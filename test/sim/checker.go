@@ -67,8 +67,6 @@ type checker struct {
 	// stoppingUntil has, by the token of a broken hold, the true time until which its holder may keep working.
 	stoppingUntil map[uint64]time.Duration
 	badEndings    map[gate.Name]badEndings
-	// changedRuns has the runs of which the present command has ended or changed a hold, or ended a request.
-	changedRuns map[string]bool
 }
 
 // effect is what an entry must do on every node.
@@ -87,7 +85,7 @@ func newChecker(w *world) *checker {
 		resources: make(map[string]string),
 		runOf:     make(map[uint64]string), revoked: make(map[uint64]bool), replacedBy: make(map[uint64]uint64),
 		treeLocks: make(map[uint64]bool), stoppingUntil: make(map[uint64]time.Duration),
-		badEndings: make(map[gate.Name]badEndings), changedRuns: make(map[string]bool),
+		badEndings: make(map[gate.Name]badEndings),
 	}
 }
 

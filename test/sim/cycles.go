@@ -69,8 +69,9 @@ func (k *checker) runsInTheWay(x *request, onlyCertain bool) (runs []string) {
 		if h.run == "" || h.run == x.run || k.hasExpired(h.session) {
 			continue
 		}
+		isSlot := func(other hold) bool { return other.want.Name == h.want.Name && other.limit > 1 }
 		blocks := func(w gate.Want) bool {
-			competesForSlot := !onlyCertain && w.Name == h.want.Name && max(x.limit, h.limit) > 1
+			competesForSlot := !onlyCertain && w.Name == h.want.Name && (x.limit > 1 || slices.ContainsFunc(k.holds, isSlot))
 			return (conflict(h.want, w) || competesForSlot) && !x.passes(h, w) && !k.reenters(x, w)
 		}
 		if slices.ContainsFunc(wants, blocks) {

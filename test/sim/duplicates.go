@@ -116,6 +116,9 @@ func (k *checker) mayGet(x *request, h *hold) bool {
 // clashesWithHold reports whether x clashes with a hold that its run has elsewhere.
 func (k *checker) clashesWithHold(x *request, from sender, withPrivate bool) bool {
 	return slices.ContainsFunc(k.holds, func(h hold) bool {
+		if job := h.stopping; job != nil {
+			return job.run == x.run && !job.isPrivate && k.isElsewhere(job.session, from) && k.mayGet(x, &job.hold)
+		}
 		if h.run != x.run || !k.isElsewhere(h.session, from) {
 			return false
 		}
@@ -181,18 +184,14 @@ func (k *checker) checkDuplicate(cmd *gate.Command, result *gate.Result) {
 	}
 }
 
-// admitDeferred moves the deferred requests into the queue that have nothing left to wait for. The expiry of a
-// large session admits none until one of the run's holds or requests has ended.
+// admitDeferred moves the deferred requests into the queue that have nothing left to wait for.
 func (k *checker) admitDeferred() {
 	for i := range k.requests {
 		x := &k.requests[i]
 		if !x.deferred || k.hasExpired(x.session) || k.queuedRequest(x.run) != nil {
 			continue
 		}
-		if k.clashesWithHold(x, k.senderOf(x.session, 0), true) {
-			continue
-		}
-		if k.clashesWithLeftOver(x) && !k.changedRuns[x.run] {
+		if k.clashesWithHold(x, k.senderOf(x.session, 0), true) || k.clashesWithLeftOver(x) {
 			continue
 		}
 		x.deferred, x.rank.class = false, k.rankOf(x).class

@@ -135,12 +135,14 @@ func (k *checker) commandApplied(e *entry, p *proposal, o *gate.Outcome, withTas
 	if o.Result.Code == gate.Promoted && !repeated {
 		k.promoted(o.Result.Request)
 	}
+	isInTasks := false
 	for i := range o.Events {
 		pools = k.checkCompletePools(pools)
-		k.eventHappened(p, o, &o.Events[i], &newToken)
-		if ev := &o.Events[i]; ev.Kind != gate.EventQueued {
-			k.changedRuns[ev.Run] = true
+		if !isInTasks && withTasks && k.endsLeftOver(p.cmd, &o.Events[i]) {
+			isInTasks = true
+			k.admitDeferred() // the command has done that before the tasks begin
 		}
+		k.eventHappened(p, o, &o.Events[i], &newToken)
 	}
 	if k.keeping.run != "" {
 		k.keep(o, &gate.Event{})
@@ -149,7 +151,6 @@ func (k *checker) commandApplied(e *entry, p *proposal, o *gate.Outcome, withTas
 		k.removeRequest(o.EndedRequests[i].Request)
 	}
 	k.admitDeferred()
-	clear(k.changedRuns)
 	for _, a := range pools {
 		k.checkPoolAnswer(a)
 	}

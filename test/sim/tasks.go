@@ -77,6 +77,12 @@ func (k *checker) isOfTask(o *gate.Outcome, ev *gate.Event) bool {
 	return false
 }
 
+// endsLeftOver reports whether the event ends a hold of a session that an earlier command has expired.
+func (k *checker) endsLeftOver(cmd *gate.Command, ev *gate.Event) bool {
+	op, _ := cmd.Op.(*gate.Expire)
+	return ev.Kind == gate.EventExpired && (op == nil || !slices.Contains(op.Sessions, ev.Session.Number))
+}
+
 // awaitsTask reports whether a task is going to look at the request.
 func (k *checker) awaitsTask(x *request) bool {
 	return slices.ContainsFunc(k.tasks, func(t *gate.Task) bool {

@@ -168,15 +168,6 @@ func (f *Failure) Error() string {
 
 // fail ends the simulation. Only the first failure is kept.
 func (w *world) fail(check, format string, args ...any) {
-	if w.failure == nil && w.tracing() { //DEBUG
-		for _, h := range w.checker.holds { w.log("HOLD %+v", h) } //DEBUG
-		for _, h := range w.checker.requests { w.log("REQ %+v", h) } //DEBUG
-		w.log("RES %v %v", w.checker.resources, w.checker.freezes) //DEBUG
-	} //DEBUG
-	w.fail2(check, format, args...)
-}
-
-func (w *world) fail2(check, format string, args ...any) {
 	if w.failure == nil {
 		w.failure = &Failure{Check: check, Detail: fmt.Sprintf(format, args...), At: w.now}
 		if w.tracing() {
