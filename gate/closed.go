@@ -117,7 +117,7 @@ func (t *Table) endTimer(kind TimerKind, token uint64) bool {
 		next.Delay, next.Stopping = 0, nil
 	}
 	if h.Stopping != nil {
-		t.noteRun(h.stoppingRun())
+		t.noteRun(h.worker())
 	}
 	if next.isClosed() && next.Delay == 0 && next.Window == nil {
 		t.holdEvent(EventReleased, h, h.Reason)

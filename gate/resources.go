@@ -137,7 +137,7 @@ func (t *Table) replaceResource(old, x *Resource) {
 	}
 	if old != nil && t.deferred.Len() > 0 { // a deferred selector may no longer match what its run holds there
 		for _, h := range t.holdsCovering(old.Name) {
-			t.noteRun(h.Owner())
+			t.noteRun(h.worker())
 		}
 	}
 }

@@ -22,7 +22,13 @@ type Stopping struct {
 
 func (h *Hold) stoppingKey() sessionKey { return sessionKey{h.Stopping.Session.Number, h.Token} }
 
-func (h *Hold) stoppingRun() Owner { return Owner{h.User, h.Stopping.Run} }
+// worker returns the run that holds h, or that is still stopping under it.
+func (h *Hold) worker() Owner {
+	if h.Stopping != nil {
+		return Owner{h.User, h.Stopping.Run}
+	}
+	return h.Owner()
+}
 
 var stoppingOfSession = &cowtree.Order[sessionKey, *Hold]{
 	Rank:    func(k sessionKey) uint64 { return k.session },
@@ -45,7 +51,7 @@ func (s *state) stoppingElsewhere(from sender, run Owner) []*Hold {
 	}
 	var found []*Hold
 	for _, h := range first(MaxListed, s.stopping.All) {
-		if h.stoppingRun() == run && s.isElsewhere(from, h.Stopping.Session) && !s.session(h.Stopping.Session).Private {
+		if h.worker() == run && s.isElsewhere(from, h.Stopping.Session) && !s.session(h.Stopping.Session).Private {
 			found = append(found, h)
 		}
 	}
@@ -90,7 +96,7 @@ func (t *Table) letGoOfRun(from sender, run Owner) {
 // isLetGoBy reports whether a release of run with token, which may be zero, would have ended h before its break.
 func (s *state) isLetGoBy(h *Hold, from sender, run Owner, token uint64) bool {
 	job := h.Stopping
-	if job == nil || run != h.stoppingRun() {
+	if job == nil || run != h.worker() {
 		return false
 	}
 	if token != 0 {
@@ -122,7 +128,7 @@ func (t *Table) letGo(h *Hold) {
 		t.endTimer(LockDelay, h.Token)
 		return
 	}
-	t.noteRun(h.stoppingRun())
+	t.noteRun(h.worker())
 	next := *h
 	next.Stopping, next.Delay = nil, lockDelay
 	t.dropHold(h)
