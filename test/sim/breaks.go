@@ -128,7 +128,17 @@ func (k *checker) letsGo(cmd *gate.Command, o *gate.Outcome, broken *stopping, i
 		return may, may && isApplied && len(op.Gives) == 1
 	}
 	may = !isRepeat && releases(cmd, &broken.hold, isOwn)
-	return may, may && o.Result.Code == gate.RunReleased
+	return may, may && o.Result.Code == gate.RunReleased && !k.isAtWorkElsewhere(broken.run, cmd)
+}
+
+// isAtWorkElsewhere reports whether a run holds or is queued at another client than that of cmd. The release of the
+// whole run then only withdraws a deferred request.
+func (k *checker) isAtWorkElsewhere(run string, cmd *gate.Command) bool {
+	from := k.senderOf(cmd.Session.Number, cmd.ClientID)
+	if q := k.queuedRequest(run); q != nil && k.isElsewhere(q.session, from) {
+		return true
+	}
+	return slices.ContainsFunc(k.holds, func(h hold) bool { return h.run == run && k.isElsewhere(h.session, from) })
 }
 
 // isFromOutside reports whether a command may release a hold without the knowledge of the worker that has it.
