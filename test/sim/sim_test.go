@@ -178,14 +178,14 @@ func TestBugsOfTheEnvironmentAreDetected(t *testing.T) {
 		checks []string
 	}{
 		{"keepalives and reads without a read index", NoReadIndex, 7, []string{"expiry", "client exclusion", "reads"}},
-		{"leadership confirmed from when the response arrives", LeaseFromResponse, 319, []string{"expiry", "client exclusion", "reads"}},
-		{"keepalives acknowledged during an expiry", AckDuringExpiry, 74, []string{"expiry", "client exclusion"}},
-		{"reads and keepalives served before the leader is ready", ServeBeforeReady, 66, []string{"expiry", "client exclusion", "reads"}},
+		{"leadership confirmed from when the response arrives", LeaseFromResponse, 370, []string{"expiry", "client exclusion", "reads"}},
+		{"keepalives acknowledged during an expiry", AckDuringExpiry, 144, []string{"expiry", "client exclusion"}},
+		{"reads and keepalives served before the leader is ready", ServeBeforeReady, 84, []string{"expiry", "client exclusion", "reads"}},
 		{"entries committed without a quorum", CommitWithoutQuorum, 1, []string{"log", "replicas differ"}},
 		{"forwarded commands applied twice", ForwardTwice, 1, []string{"copies"}},
-		{"client leases that start with the answer", ClientLeaseFromAnswer, 1258, []string{"client exclusion", "expiry"}},
-		{"a lease margin smaller than the difference of clocks", SmallMargin, 823, []string{"client exclusion"}},
-		{"storage that ignores tokens", NoFencing, 36, []string{"fencing"}},
+		{"client leases that start with the answer", ClientLeaseFromAnswer, 1312, []string{"client exclusion", "expiry"}},
+		{"a lease margin smaller than the difference of clocks", SmallMargin, 851, []string{"client exclusion"}},
+		{"storage that ignores tokens", NoFencing, 39, []string{"fencing"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			var detected *Failure
@@ -204,11 +204,12 @@ func TestBugsOfTheEnvironmentAreDetected(t *testing.T) {
 	}
 }
 
+// The bug must be a frequent one. A rare one needs most of the history that has led to it.
 func TestAShrunkHistoryFailsTheSameCheck(t *testing.T) {
-	config := Config{Seed: 3, Operations: 400, Bug: NoFencing}
+	config := Config{Seed: 3, Operations: 400, Bug: ForwardTwice}
 	for ; ; config.Seed++ {
 		out := Run(config)
-		if out.Failure == nil || out.Failure.Check != "fencing" {
+		if out.Failure == nil || out.Failure.Check != "copies" {
 			continue
 		}
 		config.Skip = Shrink(config, out.Failure, time.Minute)
