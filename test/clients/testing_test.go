@@ -57,8 +57,14 @@ func TestAGoProgramCanTestALoss(t *testing.T) {
 	if err := guard.Err(); !errors.Is(err, client.ErrLost) {
 		t.Errorf("after a break, the guard reports %v", err)
 	}
+	if _, err := holder.TryLock(t.Context(), name); !errors.Is(err, client.ErrOccupied) {
+		t.Errorf("before the release of a broken lock, the client gets %v", err)
+	}
+	if err := guard.Release(t.Context()); !errors.Is(err, client.ErrLost) {
+		t.Errorf("the release of a broken lock gets %v", err)
+	}
 	if _, err := holder.TryLock(t.Context(), name); err != nil {
-		t.Errorf("after a break, the client gets %v", err)
+		t.Errorf("after the release of a broken lock, the client gets %v", err)
 	}
 }
 
