@@ -253,7 +253,7 @@ func (s *state) holdsInSession(run Owner, id SessionID) bool {
 
 // deferRequest is enqueue for a duplicate.
 func (t *Table) deferRequest(cmd *Command, op *Acquire, r *Request) Result {
-	if later := t.laterBuild(r); later != nil {
+	if later := t.laterThanDuplicate(r); later != nil {
 		return supersededBy(r, later)
 	}
 	isFull := len(t.deferredRequests(r.Owner())) >= MaxDuplicates ||

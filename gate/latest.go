@@ -59,6 +59,16 @@ func (s *state) laterBuild(r *Request) *Request {
 	return nil
 }
 
+// laterThanDuplicate is laterBuild for a duplicate. Its run came before all that wait, so they count as later.
+func (s *state) laterThanDuplicate(r *Request) *Request {
+	for _, rival := range s.latestRivals(r) {
+		if s.maySupersede(rival, r) {
+			return rival
+		}
+	}
+	return nil
+}
+
 // supersede ends the requests whose place newest takes (rule 19).
 func (t *Table) supersede(newest *Request) {
 	for _, old := range t.latestRivals(newest) {

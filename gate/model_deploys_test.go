@@ -34,7 +34,7 @@ func (m *model) byArrival() []gate.Request {
 
 func (m *model) beaten(newest gate.Request) (gate.Result, bool) {
 	for _, r := range m.byArrival() {
-		if result, wins := beats(r, newest, false); wins {
+		if result, wins := beats(r, newest, newest.Deferred); wins {
 			return result, true
 		}
 	}

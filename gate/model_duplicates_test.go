@@ -171,13 +171,14 @@ func (m *model) duplicate(r gate.Request, seq uint64, a *gate.Acquire) gate.Resu
 	if own := m.ownDeferred(a); own != nil {
 		return gate.Result{Code: gate.AlreadyWaiting, Run: a.Run, Request: own[0].Number}
 	}
+	r.Deferred = true
 	if result, loses := m.beaten(r); loses {
 		return result
 	}
 	if len(m.deferredOf(a.Run)) == maxDeferred {
 		return gate.Result{Code: gate.Overloaded, Run: a.Run}
 	}
-	r.Session, r.Deferred = session, true
+	r.Session = session
 	if a.TTL > 0 {
 		r.Session = m.open(gate.Session{TTL: a.TTL, Client: &a.Client, Private: true}, a.Nonce).ID
 	}

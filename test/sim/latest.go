@@ -11,7 +11,11 @@ import (
 func (k *checker) checkLatest(cmd *gate.Command, o *gate.Outcome, isRepeat bool) {
 	var want, got []uint64
 	if op, _ := cmd.Op.(*gate.Acquire); op != nil && op.Latest && op.Resume == 0 && !isRepeat && k.isNewRequest(o) {
-		want = k.rivalsOf(k.requestOf(cmd))
+		x := k.requestOf(cmd)
+		want = k.rivalsOf(x)
+		if o.Result.SameRun && want != nil && x.attributes.Through == "" {
+			k.w.fail("latest", "the duplicate %s takes the place of a later run", commandText(cmd))
+		}
 	}
 	for i := range o.EndedRequests {
 		switch e := &o.EndedRequests[i]; {
