@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"os"
 	"sync"
 	"time"
 
@@ -11,6 +12,8 @@ import (
 	"lockd/internal/chans"
 	"lockd/internal/lasterror"
 )
+
+const notifyTimeout = time.Second
 
 // maintenance is what the process does while the node serves: it reads files anew, and keeps the
 // service manager informed.
@@ -70,12 +73,27 @@ func (m *maintenance) startLoops() (stop func()) {
 
 // tell sends state to the service manager, if there is one, and logs a failure.
 func (m *maintenance) tell(state string) {
-	_, err := systemd.SdNotify(false, state)
+	err := notify(state)
 	if m.told != nil {
 		m.told.Set(err)
 	}
 	if err != nil {
 		m.logger.Warn("the service manager is not listening", "error", err)
+	}
+}
+
+// notify gives up after notifyTimeout. SdNotify has no deadline, and a full socket must not keep the node from stopping.
+func notify(state string) error {
+	sent := make(chan error, 1)
+	go func() {
+		_, err := systemd.SdNotify(false, state)
+		sent <- err
+	}()
+	select {
+	case err := <-sent:
+		return err
+	case <-time.After(notifyTimeout):
+		return os.ErrDeadlineExceeded
 	}
 }
 

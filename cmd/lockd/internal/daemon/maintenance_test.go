@@ -140,3 +140,19 @@ func TestAnExpiredCertificateIsReportedOnceADay(t *testing.T) {
 		}
 	})
 }
+
+func TestAServiceManagerThatReadsNothingBlocksNoMessage(t *testing.T) {
+	path := filepath.Join(testenv.ShortDir(t), "notify")
+	manager, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: path, Net: "unixgram"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer manager.Close()
+	t.Setenv("NOTIFY_SOCKET", path)
+	for err == nil {
+		err = notify("WATCHDOG=1")
+	}
+	if !errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Error(err)
+	}
+}
