@@ -238,8 +238,9 @@ var layers = map[string]layer{
 		never: []string{"net/http", "log/slog"},
 	},
 	"cmd/lockd/internal/service": {
-		inside: []string{"api", "client", "cmd/lockd/internal/config", "cmd/lockd/internal/host", "cluster/datadir", socket},
-		never:  []string{"log/slog"},
+		inside: []string{"api", "client", "cmd/lockd/internal/config", "cmd/lockd/internal/host", "cluster/datadir",
+			"gate", socket},
+		never: []string{"log/slog"},
 	},
 	"cmd/lockd/internal/memory":    {inside: []string{"cluster"}, never: []string{"net", "log/slog"}},
 	"cmd/lockd/internal/logwriter": {inside: []string{lasterror}, never: []string{"net", "log/slog"}},

@@ -56,6 +56,9 @@ func TestOperationsUpgradeAllNodesOfAnOldLevelTogether(t *testing.T) {
 			u.Cluster = real.Start(t, u.bin, 3)
 			u.expectAcquire(u.Nodes[0], "prod", "before", http.StatusOK)
 
+			expectExit(t, 75, "stop all nodes, upgrade them together",
+				binaries.Lockd(), "restart", "--data-dir", u.Nodes[1].Dir, "--socket", u.Nodes[1].Socket())
+
 			// The member with the lower id dials a meeting, so n1 and n3 try both directions.
 			u.upgradeOnlyOne(u.Nodes[0], old, r.Level)
 			u.upgradeOnlyOne(u.Nodes[2], old, r.Level)

@@ -12,6 +12,7 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/gate"
 	"lockd/internal/chans"
 )
 
@@ -60,6 +61,10 @@ func (s *Service) Restart(ctx context.Context, socket string, isService bool, ch
 	run, fsync := "restart-"+rand.Text(), time.Duration(0)
 	asking, cancel := context.WithTimeout(ctx, requestTimeout)
 	if status, err := node.Status(asking); err == nil { // takeTurn reports a node that does not answer
+		if err := checkLevel(status); err != nil {
+			cancel()
+			return errors.Join(fmt.Errorf("%w: %w", ErrNotRestarted, err), node.Close(ctx))
+		}
 		fsync = slowestSync(status)
 		if status.Leader == nil { // the first attempt returns only when there is one, or the time is up
 			fmt.Fprintln(s.Stdout, "Waiting: this node knows no leader;", statusAdvice)
@@ -107,6 +112,16 @@ func (s *Service) Restart(ctx context.Context, socket string, isService bool, ch
 	}
 	_, err = fmt.Fprintln(s.Stdout, "The node has restarted and is serving.")
 	return err
+}
+
+// checkLevel returns an error if the node runs a release beside which this build cannot run.
+func checkLevel(s *api.Status) error {
+	isTooOld := func(m api.Member) bool { return m.ID == s.Node && m.MaxLevel < gate.MinLevel }
+	if len(s.Members) > 1 && slices.ContainsFunc(s.Members, isTooOld) {
+		return errors.New("the nodes run a release before 0.5.0, beside which this one cannot run; " +
+			"stop all nodes, upgrade them together, and start them again")
+	}
+	return nil
 }
 
 // slowestSync returns the longest time of an fsync among the members, up to maxRestartSync.
