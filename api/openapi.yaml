@@ -2250,7 +2250,7 @@ components:
         pid: {type: integer, format: int64, minimum: 0, maximum: 4294967295}
     Previous:
       type: object
-      description: The last holder, if its session expired or its hold was broken
+      description: The last holder, or a writer whose work no later one has repaired, if its session expired or its hold was broken (rule 34)
       required: [run_id, end]
       additionalProperties: false
       properties:
@@ -2284,7 +2284,7 @@ components:
         unfinished: {type: boolean, description: 'The job was cancelled or never began, so it counts as neither a success nor a failure (rule 29)'}
     PreviousFailure:
       type: object
-      description: The last holder, if its work has failed
+      description: The last holder, or a writer whose work no later one has repaired, if its work has failed (rule 34)
       required: [run_id, failure]
       additionalProperties: false
       properties:

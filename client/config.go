@@ -172,7 +172,7 @@ func (c *Config) authorities() ([]byte, error) {
 	}
 	pem, err := wire.ReadFile(c.CACert)
 	if err != nil {
-		return nil, fmt.Errorf("%w: CA certificates: %w", ErrConfig, err)
+		return nil, fmt.Errorf("%w: CA certificates in PEM format: %w", ErrConfig, err)
 	}
 	return pem, nil
 }

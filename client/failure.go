@@ -112,7 +112,7 @@ type notKept struct{ error }
 
 func (e notKept) Unwrap() error { return e.error }
 
-// PreviousFailure returns the failure with which the last holder has released the lock, or nil.
+// PreviousFailure returns the failure with which an earlier holder has released the lock, or nil.
 func (g *Guard) PreviousFailure() *api.PreviousFailure { return g.state.previousFailure }
 
 // failureText returns a text that the cluster accepts.

@@ -46,7 +46,7 @@ func testBackupCrontab(m *machine, crontab string) {
 
 	m.writeProgram("dump", "echo done >>ran; echo data")
 	m.cronAt("03:00")
-	m.prints("cat ~app/mail; : >~app/mail", "lockctl: the last holder of jobs/backup.*")
+	m.prints("cat ~app/mail; : >~app/mail", "lockctl: an earlier holder of jobs/backup.*")
 	m.prints(hasSucceeded, "true")
 
 	m.cronAt("06:00")

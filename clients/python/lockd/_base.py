@@ -141,9 +141,9 @@ class _BaseLock:
     labels_of: dict[str, dict[str, str]]
     """The labels of each name."""
     previous: dict[str, str] | None
-    """The last holder, if its hold expired or was broken. It may have left its work half done."""
+    """An earlier holder, if its hold expired or was broken. It may have left its work half done."""
     previous_failure: dict[str, str] | None
-    """The last holder's "run_id" and "failure", if its work has failed."""
+    """An earlier holder's "run_id" and "failure", if its work has failed."""
 
     def __init__(self, core: Core, claim: Claim) -> None:
         self.run_id, self.tokens, self.slots = claim.run_id, dict(claim.tokens), dict(claim.slots)

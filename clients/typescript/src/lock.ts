@@ -26,9 +26,9 @@ export class Lock {
   readonly labels: Record<string, string>;
   /** The labels of each name. */
   readonly labelsOf: Map<string, Record<string, string>>;
-  /** The last holder, if its hold expired or was broken. It may have left its work half done. */
+  /** An earlier holder, if its hold expired or was broken. It may have left its work half done. */
   previous?: { run_id: string; end: string };
-  /** The last holder, if its work has failed. */
+  /** An earlier holder, if its work has failed. */
   previousFailure?: { run_id: string; failure: string };
 
   readonly #hold: Hold;

@@ -53,14 +53,14 @@ func SayIfGroup(ctx context.Context, cluster *client.Client, out *render.Printer
 	}
 }
 
-// SayPrevious warns if the last holder's work failed, its session expired or its hold was broken.
+// SayPrevious warns if an earlier holder's work failed, its session expired or its hold was broken.
 func SayPrevious(out *render.Printer, name string, g api.Grant) {
 	if p := g.Previous; p != nil {
-		out.Say("the last holder of %s, run %s, did not release it (%s): check what it left behind",
+		out.Say("an earlier holder of %s, run %s, did not release it (%s): check what it left behind",
 			render.Name(name), p.RunID, p.End)
 	}
 	if p := g.PreviousFailure; p != nil {
-		out.Say("the last holder of %s, run %s, failed: %s", render.Name(name), p.RunID, render.Printable(p.Failure))
+		out.Say("an earlier holder of %s, run %s, failed: %s", render.Name(name), p.RunID, render.Printable(p.Failure))
 	}
 }
 

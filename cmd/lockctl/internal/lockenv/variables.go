@@ -29,7 +29,7 @@ const (
 	Session    = "LOCKD_SESSION"
 	// Label is followed by the key of a label. Those variables are of the innermost lock on resources.
 	Label = "LOCKD_LABEL_"
-	// PreviousFailure says how the last holder has failed, or that it expired or was broken. It is empty if not.
+	// PreviousFailure says how an earlier holder has failed, or that it expired or was broken. It is empty if not.
 	PreviousFailure = "LOCKD_PREVIOUS_FAILURE"
 )
 

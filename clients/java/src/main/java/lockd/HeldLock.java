@@ -113,12 +113,12 @@ public final class HeldLock implements AutoCloseable {
         return labels;
     }
 
-    /** {@return the last holder, with "expired" or "broken", if it may have left its work half done} */
+    /** {@return an earlier holder, with "expired" or "broken", if it may have left its work half done} */
     public Optional<Previous> previous() {
         return previous("previous", "end");
     }
 
-    /** {@return the last holder, with the text of its failure, if its work has failed} */
+    /** {@return an earlier holder, with the text of its failure, if its work has failed} */
     public Optional<Previous> previousFailure() {
         return previous("previous_failure", "failure");
     }
@@ -262,7 +262,7 @@ public final class HeldLock implements AutoCloseable {
     }
 
     /**
-     * The last holder of a lock.
+     * An earlier holder of a lock.
      *
      * @param runId the id of its run
      * @param cause why its hold or its work came to an end
