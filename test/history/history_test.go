@@ -176,6 +176,8 @@ func goodHistories() map[string]*script {
 		"broken": new(script).acquire(a, "x", 1).breaks(a, "x", 1).release(a, "x", 1, outcome(NotHeld)).acquire(a, "y", 2).read(a, Holder{Run: "y", Token: 2}),
 		"one of two is broken": new(script).add(Op{Kind: Acquire, Run: "x", Wants: []Want{{Name: "r:a/1", Token: 1}, {Name: "r:a/2", Token: 2}}}, nil).breaks("r:a/1", "x", 1).
 			add(Op{Kind: Release, Run: "x", Outcome: NotHeld, Wants: []Want{{Name: "r:a/1", Token: 1}, {Name: "r:a/2", Token: 2}}}, nil).read("r:a/2", Holder{Run: "x", Token: 2}),
+		"broken, and still stopping": new(script).session(Open, "s").acquire(a, "x", 1, in("s")).breaks(a, "x", 1).
+			read(a, Holder{Token: 1}).acquire(a, "y", 0, by(Holder{Token: 1})).acquire(a, "y2", 2),
 		"broken perhaps":    new(script).acquire(a, "x", 1).breaks(a, "x", 1, unknown).acquire(a, "y", 2),
 		"broken too late":   new(script).acquire(a, "x", 1).release(a, "x", 1).breaks(a, "x", 1, outcome(NotHeld)),
 		"broken and closed": new(script).acquire(a, "x", 1, delayed).breaks(a, "x", 1).read(a, Holder{Token: 1}).acquire(a, "y", 0, by(Holder{Token: 1})).pause(2*second).acquire(a, "y2", 2),
@@ -297,6 +299,7 @@ func badEndings() []badHistory {
 		{"below a tree in its lock delay", new(script).acquire("r:a", "x", 1, tree, delayed).breaks("r:a", "x", 1).acquire("r:a/b", "y", 2, shared), Delay, false},
 		{"a lock delay is not shown", expired().read(a), Delay, false},
 		{"a lock delay of a session without one", new(script).acquire(a, "x", 1).breaks(a, "x", 1).read(a, Holder{Token: 1}), Phantom, false},
+		{"stopping without a break", new(script).session(Open, "s").acquire(a, "x", 1, in("s")).session(Close, "s").read(a, Holder{Token: 1}), Phantom, false},
 		{"a lock delay after a release", new(script).acquire(a, "x", 1, delayed).release(a, "x", 1).read(a, Holder{Token: 1}), Phantom, false},
 		{"a lock delay without a hold", new(script).read(a, Holder{Token: 1}), Phantom, false},
 		{"a lock delay before the end", new(script).session(Open, "s").acquire(a, "x", 1, in("s"), delayed).read(a, Holder{Token: 1}), LostHold, false},

@@ -138,7 +138,7 @@ type sessionEnd struct {
 	certain, closed bool
 }
 
-// delayEnd is the input of a step that ends the lock delay or the window of a hold.
+// delayEnd is the input of a step that ends the lock delay or the window of a hold, or the wait after its break.
 type delayEnd struct {
 	run  string
 	name Name
@@ -152,7 +152,7 @@ type finish struct{}
 func steps(ops []Op, sessions map[string]*lease) []porcupine.Operation {
 	var all []porcupine.Operation
 	used := make(map[string]bool)
-	given := releasedRuns(ops)
+	given, broken := releasedRuns(ops), brokenHolds(ops)
 	last := int64(0)
 	for i := range ops {
 		op := &ops[i]
@@ -165,11 +165,13 @@ func steps(ops []Op, sessions map[string]*lease) []porcupine.Operation {
 		if l := sessions[op.Session]; l != nil && op.Kind == Acquire {
 			used[op.Session] = used[op.Session] || l.run == "" || !given[l.run]
 		}
-		if op.Kind == Acquire && (op.Delay > 0 && !given[op.Run] || op.MinHold > 0 && op.mayBeApplied()) {
-			for _, w := range op.Wants {
-				if at := earliestDelayEnd(op, w.Name, ops, sessions[op.Session]); at != Never {
-					all = append(all, porcupine.Operation{Input: delayEnd{op.Run, w.Name}, Call: at, Return: Never})
-				}
+		mayLeaveClosed := op.Delay > 0 && !given[op.Run] || op.MinHold > 0 && op.mayBeApplied()
+		for _, w := range op.Wants {
+			if op.Kind != Acquire || !mayLeaveClosed && (op.Session == "" || !broken[holdKey{op.Run, w.Name}]) {
+				continue
+			}
+			if at := earliestDelayEnd(op, w.Name, ops, sessions[op.Session]); at != Never {
+				all = append(all, porcupine.Operation{Input: delayEnd{op.Run, w.Name}, Call: at, Return: Never})
 			}
 		}
 		last = max(last, op.Start)
@@ -201,6 +203,17 @@ func releasedRuns(ops []Op) map[string]bool {
 		}
 	}
 	return runs
+}
+
+// brokenHolds returns the holds that may have been broken.
+func brokenHolds(ops []Op) map[holdKey]bool {
+	holds := make(map[holdKey]bool)
+	for _, op := range ops {
+		if op.Kind == Break && op.mayBeApplied() {
+			holds[holdKey{op.Run, op.Wants[0].Name}] = true
+		}
+	}
+	return holds
 }
 
 // earliestDelayEnd returns the earliest end of the lock delay or the window of a hold, or Never.

@@ -193,7 +193,8 @@ func (t *table) downgrade(op *Op) (bool, *table) {
 	return true, n
 }
 
-// breakHold ends a hold and starts its lock delay.
+// breakHold ends a hold and starts its lock delay. A hold in a session keeps its name closed until its holder lets
+// go (rule 33). A history does not show when that is, so the model allows any time.
 func (t *table) breakHold(op *Op) (bool, *table) {
 	i := slices.IndexFunc(t.holds, func(h held) bool { return !h.inDelay && h.run == op.Run && h.name == op.Wants[0].Name })
 	if op.Outcome == NotHeld {
@@ -204,7 +205,10 @@ func (t *table) breakHold(op *Op) (bool, *table) {
 	}
 	n := &table{highestToken: t.highestToken, endedSessions: t.endedSessions, finished: t.finished}
 	for j, h := range t.holds {
-		if j != i || h.startDelay() {
+		if j == i {
+			h.inDelay = h.startDelay() || h.session != ""
+		}
+		if j != i || h.inDelay {
 			n.holds = append(n.holds, h)
 		}
 	}

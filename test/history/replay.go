@@ -44,6 +44,8 @@ type hold struct {
 	from, by int64
 	// certain is set if a release or a break has certainly ended the hold, and broken if it was a break.
 	certain, broken bool
+	// mayBeBroken is also set by a break without an answer.
+	mayBeBroken bool
 	// free is the earliest time at which other runs could acquire the name: from, or the end of the lock delay
 	// or the window.
 	free int64
@@ -154,6 +156,7 @@ func (r *replay) findEnds(sessions map[string]*lease) {
 
 // endBy adds a release or a break.
 func (g *hold) endBy(op Op) {
+	g.mayBeBroken = g.mayBeBroken || op.Kind == Break
 	switch {
 	case op.Outcome == OK:
 		g.certain, g.broken = true, op.Kind == Break
