@@ -27,6 +27,9 @@ func (m *model) release(session gate.SessionID, op *gate.Release) gate.Result {
 		wanting := those(those(own, wantsName(give.Name)), func(r gate.Request) bool {
 			return !namesToken || !r.Deferred || !m.isPrivate(r.Session) || !session.IsZero()
 		})
+		if has && h.IsKept() && give.Token == h.Token { // it also ends the retry, whoever has sent that
+			wanting = append(wanting, those(others, wantsName(give.Name))...)
+		}
 		switch {
 		case has && m.wouldEnd(give, h.Token, h.Session):
 			given = append(given, h)
@@ -58,7 +61,7 @@ func (m *model) release(session gate.SessionID, op *gate.Release) gate.Result {
 		result.Kept = result.Kept || m.keep != nil
 		m.endHold(h, gate.EndReleased, nil)
 	}
-	for _, r := range own {
+	for _, r := range slices.Concat(others, own) {
 		if slices.ContainsFunc(withdrawn, hasNumber(r.Number)) {
 			m.withdraw(r)
 		}

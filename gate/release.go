@@ -72,7 +72,7 @@ func (s *state) withdrawable(run Owner, from sender, op *Release) (requests []*R
 		return r != nil && slices.ContainsFunc(op.Gives, func(g Give) bool { return r.names(g.Name) })
 	}
 	if r := s.liveRequestOf(run); isNamed(r) {
-		if s.mayWithdraw(from, r) {
+		if s.mayWithdraw(from, r) || s.givesUpRetry(op, r) {
 			requests = append(requests, r)
 		} else {
 			elsewhere = r
@@ -92,6 +92,15 @@ func (s *state) withdrawable(run Owner, from sender, op *Release) (requests []*R
 // hold would need none for its release.
 func (s *state) mayWithdraw(from sender, r *Request) bool {
 	return r.Persistent && from.session.IsZero() || !s.isElsewhere(from, r.Session)
+}
+
+// givesUpRetry reports whether op names the token of a kept hold for which r waits. A person has then dealt with the
+// failure, so the retry must not run. The clean-up of a duplicate knows no token.
+func (s *state) givesUpRetry(op *Release, r *Request) bool {
+	return !op.Withdraw && slices.ContainsFunc(op.Gives, func(g Give) bool {
+		h := s.holdOf(r.Owner(), g.Name)
+		return h != nil && h.IsKept() && h.Token == g.Token && r.names(g.Name)
+	})
 }
 
 // releaseRun ends the run's holds and withdraws its request. A run with more holds than

@@ -67,6 +67,8 @@ type checker struct {
 	// stoppingUntil has, by the token of a broken hold, the true time until which its holder may keep working.
 	stoppingUntil map[uint64]time.Duration
 	badEndings    map[gate.Name]badEndings
+	// keptTokens has the tokens of all holds that were kept.
+	keptTokens map[uint64]bool
 }
 
 // effect is what an entry must do on every node.
@@ -85,7 +87,7 @@ func newChecker(w *world) *checker {
 		resources: make(map[string]string),
 		runOf:     make(map[uint64]string), revoked: make(map[uint64]bool), replacedBy: make(map[uint64]uint64),
 		treeLocks: make(map[uint64]bool), stoppingUntil: make(map[uint64]time.Duration),
-		badEndings: make(map[gate.Name]badEndings),
+		badEndings: make(map[gate.Name]badEndings), keptTokens: make(map[uint64]bool),
 	}
 }
 

@@ -239,10 +239,17 @@ func (k *checker) checkWithdrawal(cmd *gate.Command, x *request, result *gate.Re
 	switch cmd.Op.(type) {
 	case *gate.Release, *gate.ReleaseRun:
 		isWithdrawn := result != nil && result.Code == gate.Occupied && result.Withdrawn
-		if isWithdrawn && k.isElsewhere(x.session, k.senderOf(cmd.Session.Number, cmd.ClientID)) {
+		isElsewhere := k.isElsewhere(x.session, k.senderOf(cmd.Session.Number, cmd.ClientID))
+		if isWithdrawn && isElsewhere && !k.namesKeptToken(cmd) {
 			k.w.fail("same run", "%s withdraws request %d of another client", commandText(cmd), x.number)
 		}
 	}
+}
+
+// namesKeptToken reports whether cmd is a release with the token of a kept hold, which also ends the retry.
+func (k *checker) namesKeptToken(cmd *gate.Command) bool {
+	op, _ := cmd.Op.(*gate.Release)
+	return op != nil && slices.ContainsFunc(op.Gives, func(g gate.Give) bool { return k.keptTokens[g.Token] })
 }
 
 // areDuplicates reports whether two holds of one run belong to different clients, which must not overlap.
