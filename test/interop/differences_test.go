@@ -19,7 +19,9 @@ type entry struct {
 	coversRest bool
 	// isOccasional says that the case may also pass.
 	isOccasional bool
-	hasMatched   bool
+	// hangs says that the case would wait for ever, and so must not run.
+	hangs      bool
+	hasMatched bool
 }
 
 // isAbout reports whether the entry is for the named case. That of a scenario may leave out the language.
@@ -30,6 +32,7 @@ func (e *entry) isAbout(name string) bool {
 var (
 	headingLine = regexp.MustCompile(`^== (scripts|scenarios) in (.+)$`)
 	entryLine   = regexp.MustCompile(`^(\S+)( sometimes)?( and the rest)?: (.+)$`)
+	hangsLine   = regexp.MustCompile(`^(\w+) hangs$`)
 )
 
 // readDifferences returns the entries by PAIRING/SUITE. A heading may name only the given pairings.
@@ -50,6 +53,10 @@ func readDifferences(t *testing.T, pairings []string) map[string][]*entry {
 				}
 				keys = append(keys, name+"/"+heading[1])
 			}
+		case hangsLine.MatchString(line) && keys != nil && hasReason:
+			for _, key := range keys {
+				entries[key] = append(entries[key], &entry{line: i + 1, name: strings.Fields(line)[0], hangs: true})
+			}
 		case fields != nil && keys != nil && hasReason:
 			pattern, err := regexp.Compile(fields[4])
 			must(t, err)
@@ -69,7 +76,7 @@ func readDifferences(t *testing.T, pairings []string) map[string][]*entry {
 // findEntry returns the entry that allows a difference of the named case, or nil.
 func findEntry(entries []*entry, name, difference string) *entry {
 	for _, e := range entries {
-		if e.isAbout(name) && e.pattern.MatchString(difference) {
+		if e.isAbout(name) && !e.hangs && e.pattern.MatchString(difference) {
 			return e
 		}
 	}
@@ -98,7 +105,7 @@ func stale(entries []*entry, results []result, isComplete bool) (found []*entry)
 	for _, e := range entries {
 		exists := slices.ContainsFunc(results, func(r result) bool { return e.isAbout(r.name) })
 		hasRun := slices.ContainsFunc(results, func(r result) bool { return e.isAbout(r.name) && r.action != "skip" })
-		isGone := isComplete && !exists
+		isGone := isComplete && !exists && !e.hangs
 		isUnused := hasRun && !e.hasMatched && !e.isOccasional
 		if isGone || isUnused {
 			found = append(found, e)

@@ -80,6 +80,11 @@ func TestPairings(t *testing.T) {
 
 // check runs a suite in a pairing, and reports each of its cases as a subtest.
 func check(t *testing.T, s suite, p pairing, entries []*entry) {
+	for _, e := range entries {
+		if e.hangs {
+			s.skip = strings.TrimPrefix(fmt.Sprintf("%s|^%s$/^%s$", s.skip, s.test, e.name), "|")
+		}
+	}
 	probe, results := s.run(t, p, cmp.Or(*chosenCases, real.ByLength("", s.short)))
 	checkBuilds(t, s, p, probe)
 	if len(results) == 0 && *chosenCases == "" {
