@@ -25,7 +25,8 @@ func (p *placing) findNestedCycle(c claim) {
 	if !isNested(c.Request) && !slices.ContainsFunc(others, isNested) {
 		return
 	}
-	n := nestedSearch{placing: p, awaitedBy: make(map[Owner][]Owner)}
+	onHeap := *p // so that p can stay on the stack of each request that has no such cycle to look for
+	n := nestedSearch{placing: &onHeap, awaitedBy: make(map[Owner][]Owner)}
 	n.add(c)
 	for _, r := range others {
 		n.add(p.state.claimOf(r))

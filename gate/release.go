@@ -25,7 +25,10 @@ func (t *Table) release(cmd *Command, op *Release) Result {
 			result.Kept = result.Kept || keep != nil
 		}
 	}
-	t.withdrawAll(withdrawn)
+	if withdrawn.queued != nil {
+		t.leave(withdrawn.queued, Occupied, true)
+	}
+	t.withdrawAll(withdrawn.deferred)
 	if op.Close {
 		if x := t.session(session); x != nil && t.idle(session.Number) {
 			t.letGoOfSession(session)
@@ -35,8 +38,19 @@ func (t *Table) release(cmd *Command, op *Release) Result {
 	return result
 }
 
+// A withdrawal has the requests that a release ends. Both fields may be nil.
+type withdrawal struct {
+	queued   *Request
+	deferred []*Request
+}
+
+func (w withdrawal) names(n Name) bool {
+	return w.queued != nil && w.queued.names(n) ||
+		slices.ContainsFunc(w.deferred, func(r *Request) bool { return r.names(n) })
+}
+
 // releasable returns the answer to a release, and the requests that it withdraws.
-func (s *state) releasable(cmd *Command, op *Release) (result Result, withdrawn []*Request) {
+func (s *state) releasable(cmd *Command, op *Release) (result Result, withdrawn withdrawal) {
 	run, from := Owner{cmd.Caller.User, op.Run}, s.senderOf(cmd)
 	requests, elsewhere := s.withdrawable(run, from, op)
 	result = Result{Code: Released, Run: op.Run, Grants: make([]Grant, 0, len(op.Gives))}
@@ -46,7 +60,7 @@ func (s *state) releasable(cmd *Command, op *Release) (result Result, withdrawn 
 		if isHoldElsewhere {
 			h = nil
 		}
-		waits := slices.ContainsFunc(requests, func(r *Request) bool { return r.names(g.Name) })
+		waits := requests.names(g.Name)
 		switch {
 		case h != nil && !op.Withdraw && (g.Token == 0 || g.Token == h.Token):
 			result.Grants = append(result.Grants, grantOf(h))
@@ -60,20 +74,20 @@ func (s *state) releasable(cmd *Command, op *Release) (result Result, withdrawn 
 		}
 	}
 	if result.Missing != nil {
-		return Result{Code: NotHeld, Run: op.Run, Missing: result.Missing, SameRun: result.SameRun}, nil
+		return Result{Code: NotHeld, Run: op.Run, Missing: result.Missing, SameRun: result.SameRun}, withdrawal{}
 	}
 	return result, requests
 }
 
 // withdrawable returns the run's requests for a name of op that from may withdraw. elsewhere is the run's request
 // in the queue if that is for such a name, but belongs to another client.
-func (s *state) withdrawable(run Owner, from sender, op *Release) (requests []*Request, elsewhere *Request) {
+func (s *state) withdrawable(run Owner, from sender, op *Release) (requests withdrawal, elsewhere *Request) {
 	isNamed := func(r *Request) bool {
 		return r != nil && slices.ContainsFunc(op.Gives, func(g Give) bool { return r.names(g.Name) })
 	}
 	if r := s.liveRequestOf(run); isNamed(r) {
 		if s.mayWithdraw(from, r) || s.givesUpRetry(op, r) {
-			requests = append(requests, r)
+			requests.queued = r
 		} else {
 			elsewhere = r
 		}
@@ -82,7 +96,7 @@ func (s *state) withdrawable(run Owner, from sender, op *Release) (requests []*R
 	hasToken := slices.ContainsFunc(op.Gives, func(g Give) bool { return g.Token != 0 })
 	for _, r := range s.deferredOf(run, from, from.session.IsZero() && !hasToken) {
 		if isNamed(r) {
-			requests = append(requests, r)
+			requests.deferred = append(requests.deferred, r)
 		}
 	}
 	return requests, elsewhere
