@@ -38,7 +38,7 @@ func endings() []ending {
 		{"a session with a lock delay expires", func(p *prober, key string) (time.Time, time.Time, error) {
 			return p.silent(key, probeDelay)
 		}, probeTTL + probeDelay},
-		{"a hold with a lock delay is broken", (*prober).broken, probeDelay},
+		{"a broken hold with a lock delay is let go", (*prober).broken, probeDelay},
 		{"a session with a lock delay is closed", (*prober).closed, 0},
 		{"an acquire has a ttl", (*prober).private, probeTTL},
 		{"an acquire with a ttl has waited for longer", (*prober).waited, probeTTL},
@@ -161,8 +161,17 @@ func (p *prober) broken(key string) (from, to time.Time, err error) {
 	if err != nil {
 		return from, to, err
 	}
-	from = time.Now()
 	err = p.ask(2, "/v1/keys/break", api.KeyBreak{Key: key, Token: held.Token, Reason: "to see when it opens"}, nil)
+	if err != nil {
+		return from, to, err
+	}
+	real.Pause(context.Background(), probeDelay) // the job stops, and its lock delay must not begin meanwhile
+	from = time.Now()
+	letGo := api.KeyRelease{Key: key, RunID: key, Token: held.Token}
+	a := p.caller.send(context.Background(), drainTime, http.MethodPost, p.nodes[0], "/v1/keys/release", letGo)
+	if a.outcome() != history.NotHeld {
+		err = fmt.Errorf("the release of the broken hold: %d %w %s", a.Status, a.Err, a.Body)
+	}
 	return from, time.Now(), err
 }
 

@@ -107,7 +107,8 @@ func (o *outage) awaitDelivery() {
 
 func (o *outage) useAndRelease(acquire api.KeyAcquire) {
 	o.call(http.MethodPost, "/v1/keys/acquire", acquire, nil)
-	o.call(http.MethodPost, "/v1/keys/release", api.KeyRelease{Key: acquire.Key, RunID: acquire.RunID}, nil)
+	release := api.KeyRelease{Key: acquire.Key, RunID: acquire.RunID, Session: acquire.Session}
+	o.call(http.MethodPost, "/v1/keys/release", release, nil)
 }
 
 func (o *outage) isHeld(key string) bool {
