@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"lockd/api"
+	"lockd/gate"
 	"lockd/test/history"
 	"lockd/test/real"
 )
@@ -92,18 +93,20 @@ func (r *trial) awaitFirstGrant(healed time.Time) time.Duration {
 }
 
 // awaitAllFree waits until the names for which the clients compete have neither holders nor
-// waiters: the sessions that the clients have left must expire.
+// waiters: the sessions that the clients have left must expire. A hold that was broken at the last moment
+// blocks its name for longer than those.
 func (r *trial) awaitAllFree() time.Duration {
 	r.Helper()
+	const limit = gate.MaxStopping + graceTime
 	began := time.Now()
 	var left []string
-	for time.Since(began) < drainTime {
+	for time.Since(began) < limit {
 		if left = r.listHeld(); len(left) == 0 {
 			return time.Since(began)
 		}
 		real.Pause(context.Background(), 50*time.Millisecond)
 	}
-	r.Errorf("%v after the clients stopped there is still: %s", drainTime, strings.Join(left, "; "))
+	r.Errorf("%v after the clients stopped there is still: %s", limit, strings.Join(left, "; "))
 	return time.Since(began)
 }
 

@@ -68,7 +68,7 @@ func (g *sdkClient) acquire() history.Op {
 
 func (g *sdkClient) cycle(ctx context.Context) {
 	op := g.acquire()
-	op.Again = true
+	op.Again, op.Leased = true, true
 	within, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	guard, err := g.lock(within, &op)

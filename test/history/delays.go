@@ -110,7 +110,7 @@ func (r *replay) checkLockDelay(h Holder, op Op) {
 		return
 	}
 	switch g := r.holds[i]; {
-	case g.grant.Delay == 0 && g.grant.MinHold == 0 && (g.grant.Session == "" || !g.mayBeBroken): // rule 33
+	case g.grant.Delay == 0 && g.grant.MinHold == 0 && (!g.grant.isInSession() || !g.mayBeBroken): // rule 33
 		r.violated(Phantom, "a lock delay that its session does not have", g.grant, op)
 	case g.certain && !g.broken && g.grant.MinHold == 0:
 		r.violated(Phantom, "a lock delay after a release", g.grant, op)

@@ -167,7 +167,7 @@ func steps(ops []Op, sessions map[string]*lease) []porcupine.Operation {
 		}
 		mayLeaveClosed := op.Delay > 0 && !given[op.Run] || op.MinHold > 0 && op.mayBeApplied()
 		for _, w := range op.Wants {
-			if op.Kind != Acquire || !mayLeaveClosed && (op.Session == "" || !broken[holdKey{op.Run, w.Name}]) {
+			if op.Kind != Acquire || !mayLeaveClosed && (!op.isInSession() || !broken[holdKey{op.Run, w.Name}]) {
 				continue
 			}
 			if at := earliestDelayEnd(op, w.Name, ops, sessions[op.Session]); at != Never {

@@ -21,6 +21,8 @@ type held struct {
 	name         Name
 	run, session string
 	shared, tree bool
+	// inSession is also set if the history does not name the session.
+	inSession bool
 	// limit is that of the acquire.
 	limit int
 	// token is zero if it is unknown.
@@ -96,7 +98,7 @@ func (t *table) acquire(op *Op) (bool, *table) {
 		n.highestToken = max(n.highestToken, w.Token)
 		n.holds = append(n.holds, held{
 			name: w.Name, run: op.Run, session: op.Session, shared: w.Shared, tree: w.Tree, token: w.Token, hasDelay: op.Delay > 0,
-			hasWindow: op.MinHold > 0, limit: op.Limit,
+			hasWindow: op.MinHold > 0, limit: op.Limit, inSession: op.isInSession(),
 		})
 	}
 	slices.SortFunc(n.holds, func(a, b held) int {
@@ -206,7 +208,7 @@ func (t *table) breakHold(op *Op) (bool, *table) {
 	n := &table{highestToken: t.highestToken, endedSessions: t.endedSessions, finished: t.finished}
 	for j, h := range t.holds {
 		if j == i {
-			h.inDelay = h.startDelay() || h.session != ""
+			h.inDelay = h.startDelay() || h.inSession
 		}
 		if j != i || h.inDelay {
 			n.holds = append(n.holds, h)

@@ -101,7 +101,9 @@ type Op struct {
 	// Resent is set for a granted acquire without a seq, of which another copy may still be on its way (rule 12).
 	Resent  bool   `json:"resent,omitempty"`
 	Session string `json:"session,omitempty"`
-	Wants   []Want `json:"wants,omitempty"`
+	// Leased is set for an acquire in a session that the history does not name.
+	Leased bool   `json:"leased,omitempty"`
+	Wants  []Want `json:"wants,omitempty"`
 	// Limit is that of an acquire. Zero means 1 for a key, and no limit for references. References with a limit
 	// must be shared.
 	Limit int `json:"limit,omitempty"`
@@ -137,3 +139,6 @@ func (o *Op) partition() string {
 
 // mayBeApplied reports whether the command may have been applied.
 func (o *Op) mayBeApplied() bool { return o.Outcome == OK || o.Outcome == Unknown }
+
+// isInSession reports whether the holds of an acquire belong to a session, so that a break waits for them (rule 33).
+func (o *Op) isInSession() bool { return o.Session != "" || o.Leased }

@@ -65,7 +65,7 @@ func separateLateCopies(ops []Op) []Op {
 			return run
 		}
 		op = withoutAnswer(op, run+" late")
-		op.Session, op.TTL = "", 0 // it has a session of its own, which may end at any time
+		op.Session, op.TTL, op.Leased = "", 0, op.isInSession() // it has a session of its own, which may end at any time
 		late[op.Run] = op
 		return op.Run
 	}
