@@ -54,7 +54,14 @@ func (a *app) release(ctx context.Context, r *request) error {
 
 // releaseAsPerson reports no success, and forgets a run of "hold" that holds nothing more.
 func (a *app) releaseAsPerson(ctx context.Context, r *request, ask api.LockRelease) (*api.LockReleased, error) {
-	ask.Unfinished = r.IsSet("run-id") && releasesJob(ctx, r.cluster, ask)
+	holds, _ := holdsOfRun(ctx, r.cluster, ask.RunID) // the release reports an outage
+	ask.Unfinished = r.IsSet("run-id") && releasesJob(ctx, r.cluster, holds, ask.Refs)
+	ask.Refs = slices.Clone(ask.Refs)
+	for i, give := range ask.Refs {
+		if h := holds[locks.Clean(give.Ref)]; h.Kept {
+			ask.Refs[i].Token = h.Token // so that a waiting retry is withdrawn, too (rule 32)
+		}
+	}
 	got, err := r.cluster.LockRelease(ctx, ask)
 	if err == nil && ask.Unfinished {
 		a.sayNoOutcome("run " + ask.RunID)
@@ -70,10 +77,9 @@ func (a *app) releaseAsPerson(ctx context.Context, r *request, ask api.LockRelea
 
 // releasesJob reports whether one of the holds is in a private session, so that the cluster would take a plain release
 // for its job's success (rule 29). It is false beside a kept hold, which only a plain release lifts.
-func releasesJob(ctx context.Context, cluster *client.Client, ask api.LockRelease) bool {
-	holds, _ := holdsOfRun(ctx, cluster, ask.RunID) // the release reports an outage
+func releasesJob(ctx context.Context, cluster *client.Client, holds map[string]api.Hold, gives []api.LockGive) bool {
 	isJob := false
-	for _, give := range ask.Refs {
+	for _, give := range gives {
 		switch h := holds[locks.Clean(give.Ref)]; {
 		case h.Kept:
 			return false
