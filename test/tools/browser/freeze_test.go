@@ -72,7 +72,7 @@ func TestLiftingTheHoldsOfAnotherUserIsNoLoss(t *testing.T) {
 	c, b := newCluster(t), newBrowser(t)
 	c.post("/v1/resources/set", `{"ref":"lab/pixel"}`)
 	c.acquire("lab/pixel", "ci-9", "ui-tests on runner-9", "https://ci.example.com/9", `,"keep_on_failure":"4h"`)
-	c.post("/v1/locks/release", `{"ref":"lab/pixel","run_id":"ci-9","failure":"it is offline"}`)
+	c.fail("lab/pixel", "ci-9", "it is offline")
 	b.signIn(c, "anna", "break lab", "view=resources&ref=lab/pixel")
 	b.sees("#list", "test · https://ci.example.com/9 · failed: it is offline")
 	b.sees("#lock", "Reason https://ci.example.com/9 Failure it is offline .* Release …")

@@ -38,10 +38,12 @@ func TestMain(m *testing.M) {
 type cluster struct {
 	*real.Cluster
 	t *testing.T
+	// sessions has the session of each run's last acquire.
+	sessions map[string]string
 }
 
 func newCluster(t *testing.T) *cluster {
-	c := &cluster{real.NewClosed(t, binaries, 3), t}
+	c := &cluster{real.NewClosed(t, binaries, 3), t, make(map[string]string)}
 	c.StartAll()
 	c.post("/v1/access/close", "{}")
 	return c
@@ -76,12 +78,17 @@ func (c *cluster) session(client, ttl string) string {
 
 // acquire takes a reference or joins its queue. fields are more fields of the request.
 func (c *cluster) acquire(ref, run, client, reason, fields string) {
+	c.sessions[run] = c.session(client, "10m")
 	c.post("/v1/locks/acquire", `{"ref":%q,"run_id":%q,"session":%q,"reason":%q,"wait":"1h","poll":"0s"%s}`,
-		ref, run, c.session(client, "10m"), reason, fields)
+		ref, run, c.sessions[run], reason, fields)
 }
 
 func (c *cluster) release(ref, run string) {
-	c.post("/v1/locks/release", `{"ref":%q,"run_id":%q}`, ref, run)
+	c.post("/v1/locks/release", `{"ref":%q,"run_id":%q,"session":%q}`, ref, run, c.sessions[run])
+}
+
+func (c *cluster) fail(ref, run, failure string) {
+	c.post("/v1/locks/release", `{"ref":%q,"run_id":%q,"session":%q,"failure":%q}`, ref, run, c.sessions[run], failure)
 }
 
 // user adds a user and returns the content of the credentials file.

@@ -19,7 +19,7 @@ func (c *cluster) withLab() {
 	}
 	c.post("/v1/freezes/set", `{"ref":"lab/phone-03","reason":"the screen is dead"}`)
 	c.acquire("lab/phone-08", "ci-9", "ui-tests on runner-9", "main", `,"keep_on_failure":"4h"`)
-	c.post("/v1/locks/release", `{"ref":"lab/phone-08","run_id":"ci-9","failure":"the device is offline"}`)
+	c.fail("lab/phone-08", "ci-9", "the device is offline")
 	for i := range 15 {
 		c.acquire("lab", fmt.Sprint("ci-", 100+i), fmt.Sprint("ui-tests on runner-", i+1), fmt.Sprint("PR ", 4700+i),
 			`,"where":["os=`+[]string{"android", "ios"}[i%2]+`"]`)

@@ -87,7 +87,8 @@ func TestACancelledJobIsNotOK(t *testing.T) {
 	n.post("/v1/resources/set", `{"ref":"jobs/backup","expect":"26h"}`)
 	n.start("jobs/backup", "cron", "").finish("")
 	j := n.start("jobs/backup", "cron", "")
-	n.post("/v1/locks/release", `{"ref":%q,"run_id":%q,"failure":"exit 143","unfinished":true}`, j.ref, j.run)
+	n.post("/v1/locks/release", `{"ref":%q,"run_id":%q,"session":%q,"failure":"exit 143","unfinished":true}`,
+		j.ref, j.run, j.session)
 	n.moveTo(0)
 	b.open(n.url + "/#view=jobs")
 	b.sees("#list tbody", "^jobs/backup ■ cancelled .* ago · exit 143 ")

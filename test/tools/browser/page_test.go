@@ -174,7 +174,8 @@ func TestTenTabsShareOneStream(t *testing.T) {
 
 func TestTenThousandHoldsAndAQueueOfTenThousand(t *testing.T) {
 	const many = 10_000
-	c := &cluster{real.Start(t, binaries, 3, "--proxy=127.0.0.1"), t} // behind a proxy, one address may fill a queue
+	nodes := real.Start(t, binaries, 3, "--proxy=127.0.0.1") // behind a proxy, one address may fill a queue
+	c := &cluster{nodes, t, make(map[string]string)}
 	var session api.SessionOpened
 	_ = api.Unmarshal(c.post("/v1/sessions", `{"ttl":"10m","client":{"host":"worker-7"}}`), &session)
 	for i := range many / 50 {
