@@ -4,6 +4,7 @@ import { BlockList, isIP, type Socket } from "node:net";
 import { unescape } from "node:querystring";
 import tls from "node:tls";
 import { lookup } from "./lanes.js";
+import { clearTimeout, setTimeout } from "./timers.js";
 
 const TUNNEL_MS = 6000;
 
@@ -53,16 +54,31 @@ export function proxyFor(node: string): Proxy | undefined {
   };
 }
 
+type Connected = (error: Error | null, socket?: Socket) => void;
+
+/**
+ * Hands a socket over only after its handshake. Before that, Node.js would take the server's first
+ * message for stray data, and close the socket.
+ */
+function handshake(options: tls.ConnectionOptions, done: Connected): void {
+  const socket = tls.connect(options).unref().once("error", done);
+  const timer = setTimeout(() => socket.destroy(new Error("no answer")), TUNNEL_MS).unref();
+  socket.once("close", () => clearTimeout(timer)).once("secureConnect", () => {
+    clearTimeout(timer);
+    done(null, socket.off("error", done));
+  });
+}
+
 /** Has an agent for HTTPS connect through the proxy. */
 export function useTunnels(agent: http.Agent, { host, port, headers }: Proxy): void {
-  const createConnection = (options: tls.ConnectionOptions, done: (error: Error | null, socket?: Socket) => void) => {
+  const createConnection = (options: tls.ConnectionOptions, done: Connected) => {
     const path = `${isIP(options.host!) === 6 ? `[${options.host}]` : options.host}:${options.port}`;
     const request = http.request({
       host, port, method: "CONNECT", path, headers: { ...headers, Host: path }, agent: false, timeout: TUNNEL_MS,
       lookup: lookup(0),
     });
     request.on("connect", ({ statusCode }, socket) => {
-      if (statusCode === 200) return done(null, tls.connect({ ...options, socket: socket.setTimeout(0) }));
+      if (statusCode === 200) return handshake({ ...options, socket: socket.setTimeout(0) }, done);
       socket.destroy();
       done(new Error(`status ${statusCode}`));
     });
