@@ -12,8 +12,12 @@ import (
 	"time"
 
 	"lockd/internal/turns"
+	"lockd/test/httpcall"
 	"lockd/test/real"
 )
+
+// attackerID makes all sessions of the attacker one client, which may join, move and release what any of them has.
+const attackerID = "00000000000000a7"
 
 // attacker is a client that is careless or means harm. It goes on when the cluster refuses what
 // it asks for, and records in its proof what it did not expect. Its methods return early when ctx ends.
@@ -86,7 +90,8 @@ func (a *attacker) goOn(d time.Duration, action func()) {
 // ask sends a request by HTTP and returns the status and the body of the answer. The status is 0
 // if there is no answer.
 func (a *attacker) ask(node int, r request) (status int, answer []byte) {
-	return send(a.ctx, a.http, r.method, a.nodes[node].URL+r.path, r.body)
+	response := httpcall.Client{HTTP: a.http, ClientID: attackerID}.Do(a.ctx, r.method, a.nodes[node].URL+r.path, r.body)
+	return response.Status, response.Body
 }
 
 // must sends a request by HTTP, checks the status of the response and returns its body. Like any

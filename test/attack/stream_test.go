@@ -11,6 +11,8 @@ import (
 	"sync"
 
 	"github.com/coder/websocket"
+
+	"lockd/api"
 )
 
 // request is one request of a stream.
@@ -63,7 +65,8 @@ type stream struct {
 
 // dialStream opens a stream. It returns nil if the node refuses.
 func (a *attacker) dialStream(node int) *websocket.Conn {
-	conn, _, err := websocket.Dial(a.ctx, a.nodes[node].URL+"/v1/stream", &websocket.DialOptions{HTTPClient: a.http})
+	options := &websocket.DialOptions{HTTPClient: a.http, HTTPHeader: http.Header{api.HeaderClientID: {attackerID}}}
+	conn, _, err := websocket.Dial(a.ctx, a.nodes[node].URL+"/v1/stream", options)
 	if err != nil {
 		return nil
 	}
