@@ -131,7 +131,7 @@ func TestLockATreeFirstPromoteExtendAndReleaseAKeptHold(t *testing.T) {
 
 	b.show("ref=prod/api")
 	b.sees("#lock", "Waiting: 2 1 deploy.sh on runner-5")
-	b.click(`[data-key$="ci-3"] [data-key^="Promote"]`)
+	b.click(`[data-key^="request "]:last-child [data-key^="Promote"]`)
 	b.sees("dialog", "Waiter deploy.sh on runner-6")
 	b.press("it has the fix" + kb.Enter)
 	b.sees("#lock", "Waiting: 2 1 deploy.sh on runner-6 .* promoted by test: “it has the fix”")
