@@ -279,24 +279,26 @@ func (t *Table) noteRun(run Owner) {
 	}
 }
 
-// admitAll admits the duplicates of the runs that noteRun has noted.
+// admitAll admits the duplicates of the runs that noteRun has noted, oldest first.
 func (t *Table) admitAll() {
-	var last Owner
-	for i := 0; i < len(t.woken.runs); i++ { // a refusal adds to the list
-		if run := t.woken.runs[i]; run != last {
-			last = run
-			for r := t.nextAdmissible(run); r != nil; r = t.nextAdmissible(run) {
+	var due []*Request // the oldest is the last
+	for len(t.woken.runs)+len(due) > 0 {
+		for _, run := range slices.Compact(t.woken.runs) { // a refusal notes its run again
+			if r := t.nextAdmissible(run); r != nil {
+				i, _ := slices.BinarySearchFunc(due, r, func(a, b *Request) int { return cmp.Compare(b.Number, a.Number) })
+				due = slices.Insert(due, i, r)
+			}
+		}
+		t.woken.runs = t.woken.runs[:0]
+		if last := len(due) - 1; last >= 0 {
+			r := due[last]
+			due = due[:last]
+			if t.nextAdmissible(r.Owner()) == r {
 				t.budget.chargeRequest(r)
 				t.admit(r)
 			}
 		}
 	}
-}
-
-// admitNoted is admitAll for a command that does not wake the queue right away.
-func (t *Table) admitNoted() {
-	t.admitAll()
-	t.woken.runs = t.woken.runs[:0]
 }
 
 // nextAdmissible returns the oldest deferred request of the run that may enter the queue, or nil.

@@ -209,6 +209,13 @@ func (m *model) sameRun(r gate.Request, from origin) gate.Result {
 	return result
 }
 
+// admitAll lets the deferred requests enter the queue that can, oldest first.
+func (m *model) admitAll() {
+	for admitted := true; admitted; {
+		admitted = slices.ContainsFunc(slices.Clone(m.deferred), m.admitIfItCan)
+	}
+}
+
 // admitIfItCan lets a deferred request enter the queue, or refuses it there.
 func (m *model) admitIfItCan(r gate.Request) bool {
 	from := m.senderOf(r.Session, 0)

@@ -422,11 +422,11 @@ func (m *model) expire(op *gate.Expire) gate.Result {
 				continue
 			}
 			result.Count++
-			if !r.Deferred && m.grantIfItCan(r) {
-				continue
+			if r.Deferred || !m.grantIfItCan(r) {
+				ahead := m.leave(r)
+				m.answer(r, m.over(r, ahead), ahead)
 			}
-			ahead := m.leave(r)
-			m.answer(r, m.over(r, ahead), ahead)
+			m.admitAll() // the next request of the list may be granted, and admissions come before grants
 		}
 	}
 	return result

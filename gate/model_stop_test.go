@@ -171,6 +171,7 @@ func (m *model) keepOn(h gate.Hold, keep *gate.Keep) {
 		}
 	}
 	m.counters.Token++
+	m.downgraded[m.counters.Token] = m.downgraded[h.Token]
 	h.Session, h.Request, h.Delay, h.Token, h.At = gate.SessionID{}, 0, 0, m.counters.Token, m.now
 	h.Keep, h.Reason, h.Unrepaired = keep, keep.Reason, nil
 	h.Waited = 0

@@ -256,9 +256,7 @@ func (m *model) perform(cmd *gate.Command) gate.Result {
 // grantable, and ends private sessions that have nothing left.
 func (m *model) settle() {
 	for {
-		if slices.ContainsFunc(slices.Clone(m.deferred), m.admitIfItCan) {
-			continue
-		}
+		m.admitAll()
 		m.closeEmptyPrivate()
 		for i, r := range m.requests {
 			m.requests[i].Parked = m.mustPark(r)

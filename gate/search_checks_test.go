@@ -45,6 +45,7 @@ func (w *world) checkState() {
 		}
 	}
 	w.checkStoppingHolds()
+	w.forgetDowngrades()
 	w.checkFences()
 	w.checkFailuresAreKept()
 	w.checkTrackRecords()

@@ -125,7 +125,9 @@ func (w *world) noteEnd(run runIndex, b belief, how moveKind) {
 	n := indexOfName(b.Name)
 	d := &w.damage[n]
 	wasWriter := b.isWriter() || d.downgraded.contains(run)
-	d.downgraded &^= 1 << run
+	if !w.failed[run][n] || how == moveSucceed || how == moveLift { // otherwise the hold may be kept again
+		d.downgraded &^= 1 << run
+	}
 	d.wasVisited = true
 	if how == moveSucceed || how == moveLift {
 		d.exists = d.exists && !wasWriter
@@ -138,6 +140,17 @@ func (w *world) noteEnd(run runIndex, b belief, how moveKind) {
 		*d = damage{exists: true, downgraded: d.downgraded}
 	case endsBadly && wasWriter:
 		d.formerWriter = b.token
+	}
+}
+
+// forgetDowngrades runs after each move, and forgets the downgraded holds that were not kept.
+func (w *world) forgetDowngrades() {
+	for run := range maxSearchRuns {
+		for n := range w.damage {
+			if d := &w.damage[n]; d.downgraded.contains(run) && w.holdOf(run, nameIndex(n)) == nil {
+				d.downgraded &^= 1 << run
+			}
+		}
 	}
 }
 

@@ -216,7 +216,7 @@ func (t *Table) expire(op *Expire) Result {
 			} else {
 				t.leave(r, Occupied, false)
 			}
-			t.admitNoted() // before the next request takes what this one has freed
+			t.admitAll() // before the next request takes what this one has freed
 			result.Count++
 		}
 	}
