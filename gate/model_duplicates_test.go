@@ -178,10 +178,7 @@ func (m *model) duplicate(r gate.Request, seq uint64, a *gate.Acquire) gate.Resu
 	if len(m.deferredOf(a.Run)) == maxDeferred {
 		return gate.Result{Code: gate.Overloaded, Run: a.Run}
 	}
-	r.Session = session
-	if a.TTL > 0 {
-		r.Session = m.open(gate.Session{TTL: a.TTL, Client: &a.Client, Private: true}, a.Nonce).ID
-	}
+	r.Session = m.sessionFor(session, a)
 	if seq != 0 {
 		r.Joins = []gate.Join{{Session: session.Number, Seq: seq}}
 	}
