@@ -49,10 +49,11 @@ func (s *state) checkBuildNumber(cmd *Command, r *Request) (refusal Result, ok b
 	if r.BuildNumber == 0 {
 		return Result{}, true
 	}
-	waiting := s.liveRequestOf(r.Owner())
-	isPoll := waiting != nil && r.Wait > 0 && s.mayJoin(r, waiting)
+	from, waiting := s.senderOf(cmd), s.liveRequestOf(r.Owner())
+	isPoll := waiting != nil && s.mayJoin(r, waiting) && !s.isDuplicate(from, r) && !s.claimOf(r).held() ||
+		s.repeatedBy(r, s.deferredOf(r.Owner(), from, r.opensSession)) != nil
 	switch {
-	case isPoll && !s.claimOf(r).held(): // a refusal would leave its request in the queue
+	case isPoll && r.Wait > 0: // a refusal would leave its request waiting
 		return Result{}, true
 	case s.builds.isOutdated(r):
 		return s.builds.refusal(r), false

@@ -225,11 +225,12 @@ func (m *model) admitIfItCan(r gate.Request) bool {
 		m.answer(r, gate.Result{Code: gate.LimitMismatch, Run: r.Run, Limit: limit}, nil)
 		return true
 	}
-	queued := r
+	queued, numbers := r, m.counters.Number
 	queued.Deferred, queued.Limit = false, limit
 	queued.Place.Turn = m.takeTurn(queued)
 	queued.Parked = m.mustPark(queued)
 	if _, cycle := m.placed(queued); cycle != nil {
+		m.counters.Number = numbers // a refused request takes no turn
 		then := *m
 		then.holds, then.requests = slices.Clone(m.holds), slices.Clone(m.requests)
 		m.lateCycles[r.Number] = func(cycle []string) bool { return then.isCycle(cycle, queued) }
