@@ -114,12 +114,17 @@ func (m *model) adoptLateCycle(want *gate.EndedRequest, cycle []string) {
 	}
 }
 
+// isWorkOf reports whether the run has h, or is still stopping under it.
+func isWorkOf(h gate.Hold, run string) bool {
+	return h.Run == run || h.Stopping != nil && h.Stopping.Run == run
+}
+
 // adoptHolders accepts a list that is cut off. A duplicate is told of one hold for each name.
 func adoptHolders(want *gate.Result, got gate.Result) {
 	listed := 0
 	for i, c := range got.Conflicts {
 		listed += len(c.Holders)
-		ofOwnRun := len(c.Holders) == 1 && c.Holders[0].Run == got.Run && (got.SameRun || got.Repeated)
+		ofOwnRun := len(c.Holders) == 1 && isWorkOf(c.Holders[0], got.Run) && (got.SameRun || got.Repeated)
 		if i >= len(want.Conflicts) || len(c.Holders) == 0 || listed < gate.MaxBlockers && !ofOwnRun {
 			continue
 		}

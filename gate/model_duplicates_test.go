@@ -227,7 +227,9 @@ func (m *model) admitIfItCan(r gate.Request) bool {
 	}
 	queued, numbers := r, m.counters.Number
 	queued.Deferred, queued.Limit = false, limit
-	queued.Place.Turn = m.takeTurn(queued)
+	asNew := queued // a promotion while it was deferred counts like first, and does not demote a hotfix
+	asNew.First, asNew.PromotedBy = r.First || r.PromotedBy != nil, nil
+	queued.Place.Turn = m.takeTurn(asNew)
 	queued.Parked = m.mustPark(queued)
 	if _, cycle := m.placed(queued); cycle != nil {
 		m.counters.Number = numbers // a refused request takes no turn

@@ -29,9 +29,9 @@ func (t *Table) release(cmd *Command, op *Release) Result {
 		t.leave(withdrawn.queued, Occupied, true)
 	}
 	t.withdrawAll(withdrawn.deferred)
-	if op.Close {
-		if x := t.session(session); x != nil && t.idle(session.Number) {
-			t.letGoOfSession(session)
+	if op.Close && t.idle(session.Number) {
+		t.letGoOfSession(session) // a private one may have ended already
+		if x := t.session(session); x != nil {
 			t.closeIdle(x)
 		}
 	}
