@@ -131,8 +131,8 @@ func (m *model) repeat(k *kept, cmd *gate.Command) gate.Result {
 	}
 	result := *k.result
 	result.Conflicts, result.Cycle = nil, nil
-	result.Repeated = result.Code == gate.Occupied || result.Code == gate.Deadlock
 	if a, ok := cmd.Op.(*gate.Acquire); ok {
+		result.Repeated = result.Code == gate.Occupied || result.Code == gate.Deadlock
 		limit, fits := m.limitFor(a, m.from)
 		switch r := m.asked(m.requestOf(cmd.Session, a, limit)); {
 		case fits && result.Code == gate.Occupied && m.isDuplicate(m.requestOf(cmd.Session, a, limit), a):
