@@ -252,6 +252,7 @@ func TestTheSessionOfAResumedRequestIsRenewed(t *testing.T) {
 func resumeTwoRequestsOfOneRun(t *testing.T, node *Node, isPrivateFirst bool) {
 	private := waitFor(gate.SessionID{}, "run-2", "k", time.Hour)
 	private.Op.(*gate.Acquire).TTL = 2 * time.Second
+	private.ClientID = 7 // which must not reach a log at level 5, even in a resumed request
 	alone := do(t, node, private, gate.Queued)
 	session := openSession(t, node, time.Hour)
 	second := do(t, node, waitFor(session, "run-2", "k", time.Hour), gate.Queued)
