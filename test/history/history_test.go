@@ -178,6 +178,8 @@ func goodHistories() map[string]*script {
 			add(Op{Kind: Release, Run: "x", Outcome: NotHeld, Wants: []Want{{Name: "r:a/1", Token: 1}, {Name: "r:a/2", Token: 2}}}, nil).read("r:a/2", Holder{Run: "x", Token: 2}),
 		"broken, and still stopping": new(script).session(Open, "s").acquire(a, "x", 1, in("s")).breaks(a, "x", 1).
 			read(a, Holder{Token: 1}).acquire(a, "y", 0, by(Holder{Token: 1})).acquire(a, "y2", 2),
+		"a reader lets go without a lock delay": new(script).session(Open, "s").acquire("r:a", "x", 1, in("s"), delayed, shared).
+			breaks("r:a", "x", 1).read("r:a", Holder{Token: 1}).read("r:a"),
 		"broken perhaps":    new(script).acquire(a, "x", 1).breaks(a, "x", 1, unknown).acquire(a, "y", 2),
 		"broken too late":   new(script).acquire(a, "x", 1).release(a, "x", 1).breaks(a, "x", 1, outcome(NotHeld)),
 		"broken and closed": new(script).acquire(a, "x", 1, delayed).breaks(a, "x", 1).read(a, Holder{Token: 1}).acquire(a, "y", 0, by(Holder{Token: 1})).pause(2*second).acquire(a, "y2", 2),

@@ -170,7 +170,7 @@ func steps(ops []Op, sessions map[string]*lease) []porcupine.Operation {
 			if op.Kind != Acquire || !mayLeaveClosed && (!op.isInSession() || !broken[holdKey{op.Run, w.Name}]) {
 				continue
 			}
-			if at := earliestDelayEnd(op, w.Name, ops, sessions[op.Session]); at != Never {
+			if at := earliestDelayEnd(op, w, ops, sessions[op.Session]); at != Never {
 				all = append(all, porcupine.Operation{Input: delayEnd{op.Run, w.Name}, Call: at, Return: Never})
 			}
 		}
@@ -217,19 +217,28 @@ func brokenHolds(ops []Op) map[holdKey]bool {
 }
 
 // earliestDelayEnd returns the earliest end of the lock delay or the window of a hold, or Never.
-func earliestDelayEnd(acquired *Op, name Name, ops []Op, l *lease) int64 {
+func earliestDelayEnd(acquired *Op, w Want, ops []Op, l *lease) int64 {
 	if acquired.MinHold > 0 {
 		return acquired.windowEnd()
 	}
 	earliest := int64(Never)
+	changes := func(kind Kind, op Op) bool {
+		return op.Kind == kind && op.Run == acquired.Run && op.Wants[0].Name == w.Name && op.mayBeApplied()
+	}
+	// A reader has no lock delay. After a break, its name is closed only until it lets go.
+	delay := int64(acquired.Delay)
+	isReader := w.Shared && !w.Name.IsKey() && acquired.Limit == 0
+	if isReader || slices.ContainsFunc(ops, func(op Op) bool { return changes(Downgrade, op) && op.Wants[0].Shared }) {
+		delay = 0
+	}
 	for _, op := range ops {
-		if op.Kind == Break && op.Run == acquired.Run && op.Wants[0].Name == name && op.mayBeApplied() {
-			earliest = min(earliest, op.Start+int64(acquired.Delay))
+		if changes(Break, op) {
+			earliest = min(earliest, op.Start+delay)
 		}
 	}
 	if l != nil {
 		// If the session was closed, there is no lock delay.
-		earliest = min(earliest, l.closing, l.deadline()+int64(acquired.Delay))
+		earliest = min(earliest, l.closing, l.deadline()+delay)
 	}
 	return earliest
 }
