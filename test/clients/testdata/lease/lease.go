@@ -3,6 +3,7 @@ package client
 import (
 	"fmt"
 	"os"
+	"slices"
 	"time"
 )
 
@@ -15,7 +16,7 @@ func init() {
 	go func() {
 		least := time.Hour
 		for range time.Tick(100 * time.Millisecond) {
-			for _, s := range thisProcess.find(func(*session) bool { return true }) {
+			for _, s := range sessionsOfProcess() {
 				if left := s.leaseLeft(); left < least {
 					least = left
 					fmt.Fprintln(file, left.Seconds())
@@ -23,4 +24,14 @@ func init() {
 			}
 		}
 	}()
+}
+
+func sessionsOfProcess() (all []*session) {
+	thisProcess.mu.Lock()
+	clients := slices.Clone(thisProcess.connected)
+	thisProcess.mu.Unlock()
+	for _, c := range clients {
+		all = append(all, c.openSessions()...)
+	}
+	return all
 }
