@@ -164,7 +164,7 @@ func (k *checker) checkDuplicate(cmd *gate.Command, result *gate.Result) {
 	op, _ := cmd.Op.(*gate.Acquire)
 	isNew := result.Code == gate.Queued && k.request(result.Request) == nil
 	isDecided := isNew || result.Code == gate.Acquired || result.Code == gate.Occupied && !result.Removed
-	if op == nil || op.Resume != 0 || op.Extend || !isDecided {
+	if op == nil || op.Resume != 0 || op.Extend || !isDecided || result.Repeated { // rule 12: that was decided earlier
 		return
 	}
 	x, from := k.requestOf(cmd), k.senderOf(cmd.Session.Number, cmd.ClientID)
