@@ -60,7 +60,9 @@ func (x *worker) operate() {
 		case 2:
 			x.read(false)
 		case 3: // releases what it does not hold
-			x.release([]*clientHold{{want: x.client.randomWants(r, 1)[0], token: 1}})
+			// A real token would let a duplicate end the hold of its twin (rule 32).
+			const neverGranted = 1 << 40
+			x.release([]*clientHold{{want: x.client.randomWants(r, 1)[0], token: neverGranted}})
 		case 4:
 			x.closeSession()
 		}
@@ -98,7 +100,14 @@ func (x *worker) operate() {
 }
 
 func (x *worker) releaseRun() {
-	x.call(&gate.Command{Op: &gate.ReleaseRun{Run: x.run}}, func(*gate.Result, *attempt) { x.proceed() })
+	x.call(&gate.Command{Op: &gate.ReleaseRun{Run: x.run}}, func(result *gate.Result, _ *attempt) {
+		// A refusal ends nothing (rule 32), so the worker lets the lease of its dropped holds run out.
+		if result != nil && result.SameRun && x.private != nil {
+			x.private.over = true
+			x.private = nil
+		}
+		x.proceed()
+	})
 	x.dropAll()
 }
 
