@@ -31,8 +31,9 @@ func anything[T any]() *rapid.Generator[T] {
 			reflect.TypeFor[*gate.Hold](): rapid.Deferred(func() *rapid.Generator[any] {
 				return rapid.Map(anything[gate.Hold](), func(x gate.Hold) any { return &x })
 			}),
-			reflect.TypeFor[[]gate.Want](): nonEmpty[gate.Want](),
-			reflect.TypeFor[[]gate.Give](): nonEmpty[gate.Give](),
+			reflect.TypeFor[gate.SuccessClaim](): rapid.Map(upTo(2), func(x uint8) any { return gate.SuccessClaim(x) }),
+			reflect.TypeFor[[]gate.Want]():       nonEmpty[gate.Want](),
+			reflect.TypeFor[[]gate.Give]():       nonEmpty[gate.Give](),
 		},
 	})
 }
@@ -202,6 +203,8 @@ func TestEncodingsOfLevel6EqualTheGoldenFiles(t *testing.T) {
 	open := &gate.Command{ClientID: 0xfedc_ba98_7654_3210, Op: &gate.OpenSession{TTL: time.Minute, Nonce: 9}}
 	checkGolden(t, "level6_command_open_session", AppendCommand(nil, open))
 	checkGolden(t, "level6_session", encode(nil, &gate.Session{ID: session, ClientID: open.ClientID}, sessionFields))
+	release := &gate.Release{Run: "run-1", Gives: []gate.Give{{Name: name}}, Claim: gate.NoClaim}
+	checkGolden(t, "level6_command_release", AppendCommand(nil, &gate.Command{Op: release}))
 	checkGolden(t, "level6_result", AppendResult(nil, &gate.Result{Code: gate.Occupied, SameRun: true}))
 	request := &gate.Request{Wants: []gate.Want{{Name: name}}, Deferred: true}
 	checkGolden(t, "level6_request", encode(nil, request, requestFields))

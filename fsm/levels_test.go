@@ -133,6 +133,9 @@ func randomCommand(random *rand.Rand, view *gate.View, i uint64) *gate.Command {
 	}
 	cmd := &gate.Command{Session: session.ID, Seq: pick(random, 0, i+2, i+3), Acked: i}
 	switch {
+	case what == 2 && hold != nil && hold.Run != "" && view.Counters().Level() >= 6:
+		claim := pick(random, gate.ExplicitClaim, gate.NoClaim)
+		cmd.Op = &gate.Release{Run: hold.Run, Gives: []gate.Give{{Name: hold.Name, Token: hold.Token}}, Claim: claim}
 	case view.Counters().Level() >= 6 && hold != nil && random.IntN(6) == 0:
 		cmd.Op = randomOpOfLevel6(random, run, hold)
 	case view.Counters().Level() >= 5 && random.IntN(100) == 0:

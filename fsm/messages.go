@@ -276,6 +276,7 @@ func releaseFields(c *coder, x *gate.Release) {
 	boolean(c, 5, &x.NoKeep)
 	boolean(c, 6, &x.Close)
 	boolean(c, 7, &x.Unfinished)
+	enum(c, 8, &x.Claim, gate.NoClaim)
 	c.require(len(x.Gives) > 0, "names")
 }
 

@@ -139,6 +139,8 @@ type Release struct {
 	Close bool
 	// Unfinished says that the work was cancelled or never began, so that it gets no verdict (rule 29).
 	Unfinished bool
+	// Claim must be ImplicitClaim beside Failure or Unfinished.
+	Claim SuccessClaim
 }
 
 // Downgrade weakens a hold to Mode and Scope. The hold keeps its token. KeepMode and

@@ -273,6 +273,8 @@ func (g *generator) readOrWrite() *gate.Command {
 		release.Failure = g.word("exit")
 	case c < 65:
 		release.Unfinished = true
+	case c < 80:
+		release.Claim = gate.NoClaim
 	}
 	return &gate.Command{Session: h.Session, Op: release}
 }
@@ -506,6 +508,9 @@ func (g *generator) release() *gate.Command {
 	op := &gate.Release{Run: g.run(), Withdraw: g.chance(10), Unfinished: g.chance(15)}
 	if g.chance(35) {
 		op.Failure, op.NoKeep = g.word("exit"), g.chance(20)
+	}
+	if op.Failure == "" && !op.Unfinished {
+		op.Claim = gate.SuccessClaim(g.n(3))
 	}
 	if held, _ := g.model.run(op.Run); len(held) > 0 && g.chance(70) {
 		for range 1 + g.n(2) {

@@ -252,6 +252,9 @@ func digest(op Op) uint64 {
 		if op.Unfinished {
 			h = h.word(29)
 		}
+		if op.Claim != ImplicitClaim {
+			h = h.word(30).word(uint64(op.Claim))
+		}
 	case *Downgrade:
 		h = h.word(3).text(op.Run).want(Want{op.Name, op.Mode, op.Scope}).word(op.Token).
 			flag(op.KeepMode).flag(op.KeepScope)

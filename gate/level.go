@@ -58,6 +58,9 @@ func (c *Command) Needs() (level uint32, feature string) {
 	case *Acquire:
 		return op.needs()
 	case *Release:
+		if op.Claim != ImplicitClaim {
+			return SuccessClaimLevel, "success"
+		}
 		if op.Unfinished {
 			return 4, "unfinished"
 		}

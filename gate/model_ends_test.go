@@ -51,6 +51,7 @@ func (m *model) release(session gate.SessionID, op *gate.Release) gate.Result {
 			continue // named twice
 		}
 		m.takeAway(h, session)
+		op := outcomeOf(*op, h)
 		m.failure, m.unfinished = op.Failure, op.Unfinished
 		bySession := !session.IsZero() && session == h.Session
 		m.keep = m.keepOf(h, op.Failure, !op.NoKeep, bySession, op.Failure == "" && !op.Unfinished)

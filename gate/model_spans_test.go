@@ -10,6 +10,20 @@ import (
 	"lockd/gate"
 )
 
+// outcomeOf is rule 29 for a release of h that may say nothing about the work.
+func outcomeOf(op gate.Release, h gate.Hold) *gate.Release {
+	isKept := h.Keep != nil && h.Session.IsZero()
+	isLifted := isKept && slices.Contains(op.Gives, gate.Give{Name: h.Name, Token: h.Token})
+	switch {
+	case op.Claim != gate.NoClaim, isLifted:
+	case !isKept && (h.UntilSuccess || h.KeepOnFailure != 0):
+		op.Failure = "released without a claim of success"
+	case isKept, !h.Session.IsZero(), unrepaired(h) != nil:
+		op.Unfinished = true
+	}
+	return &op
+}
+
 // verdictOf is rule 29 for a release that names a session, or the zero one.
 func (m *model) verdictOf(h gate.Hold, op *gate.Release, named gate.SessionID) gate.Verdict {
 	if op.Unfinished || !m.getsVerdict(h) {
@@ -18,7 +32,7 @@ func (m *model) verdictOf(h gate.Hold, op *gate.Release, named gate.SessionID) g
 	if op.Failure != "" {
 		return gate.Failed
 	}
-	if named == h.Session || m.session(h.Session).Private {
+	if op.Claim == gate.ExplicitClaim || named == h.Session || m.session(h.Session).Private {
 		return gate.Succeeded
 	}
 	return 0

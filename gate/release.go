@@ -18,9 +18,10 @@ func (t *Table) release(cmd *Command, op *Release) Result {
 	}
 	for _, g := range result.Grants {
 		if h := t.liveHoldOf(Owner{t.caller.User, op.Run}, g.Name); h != nil && h.Token == g.Token {
-			keep := t.keepAfterRelease(h, op, session)
+			outcome := op.forHold(h)
+			keep := t.keepAfterRelease(h, outcome, session)
 			t.endHold(h, holdEnd{
-				end: EndReleased, release: op, failure: op.Failure, keep: keep, loser: t.loser(h, session),
+				end: EndReleased, release: outcome, failure: outcome.Failure, keep: keep, loser: t.loser(h, session),
 			})
 			result.Kept = result.Kept || keep != nil
 		}

@@ -90,6 +90,7 @@ func (s *scenario) parseOp(verb string, p *parsed) error {
 		_, op.NoKeep = p.options["no_keep"]
 		_, op.Unfinished = p.options["unfinished"]
 		_, op.Close = p.options["close"]
+		op.Claim = map[string]gate.SuccessClaim{"success": gate.ExplicitClaim, "none": gate.NoClaim}[p.options["claim"]]
 		p.cmd.Op = op
 		for _, word := range p.plain[1:] {
 			name, token, err := parseName(word)

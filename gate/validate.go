@@ -150,6 +150,10 @@ func (op *Release) validate() error {
 	if err != nil {
 		return err
 	}
+	hasOutcome := op.Failure != "" || op.Unfinished
+	if op.Claim > NoClaim || op.Claim != ImplicitClaim && hasOutcome {
+		return fmt.Errorf("the claim %d is unknown, or stands beside another outcome", op.Claim)
+	}
 	for i, g := range op.Gives {
 		if slices.ContainsFunc(op.Gives[:i], func(other Give) bool { return other.Name == g.Name }) {
 			return fmt.Errorf("%q is there twice", g.Name)

@@ -37,6 +37,8 @@ func (s *state) verdictOf(h *Hold, how *holdEnd) Verdict {
 		return 0
 	case how.release.Failure != "":
 		return Failed
+	case how.release.Claim == ExplicitClaim:
+		return Succeeded
 	case !how.loser.IsZero(): // it was released under the job, from outside its session
 		return 0
 	}

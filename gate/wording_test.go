@@ -25,6 +25,7 @@ func commandText(cmd *gate.Command) string {
 		w.some("failure", op.Failure)
 		w.some("no_keep", op.NoKeep)
 		w.some("unfinished", op.Unfinished)
+		w.some("claim", [...]string{gate.ExplicitClaim: "success", gate.NoClaim: "none"}[op.Claim])
 	case *gate.SetResource:
 		w.add("resource %s labels=%s", op.Name, pairsText(op.Labels))
 		w.some("remove", op.Remove)

@@ -66,14 +66,20 @@ func (p *Proposer) Propose(ctx context.Context, client string, cmd *gate.Command
 	return p.complete(ctx, c, first, result)
 }
 
-// forLevel returns cmd, or a copy without its client id if the log has not reached the level for that. Clients
-// always send one, and such a log has no use for it.
+// forLevel returns cmd, or a copy without its client id and its claim of a success if the log has not reached the level
+// for those. Callers send them at any level, and such a log has no use for them.
 func (p *Proposer) forLevel(cmd *gate.Command) *gate.Command {
-	if cmd.ClientID == 0 || p.replica.Level() >= gate.ClientIDLevel {
+	level := p.replica.Level()
+	if level >= max(gate.ClientIDLevel, gate.SuccessClaimLevel) {
 		return cmd
 	}
 	without := *cmd
 	without.ClientID = 0
+	if op, ok := cmd.Op.(*gate.Release); ok {
+		release := *op
+		release.Claim = gate.ImplicitClaim
+		without.Op = &release
+	}
 	return &without
 }
 
