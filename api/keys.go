@@ -7,7 +7,7 @@ type KeyAcquire struct {
 	Key   string `json:"key"`
 	RunID string `json:"run_id"`
 	// Send Session, or TTL to open a session for this acquire alone. Wait needs one of
-	// them.
+	// them. With neither, the acquire must ask for a persistent hold.
 	Session string   `json:"session,omitzero"`
 	TTL     Duration `json:"ttl,omitzero"`
 	// Limit is the number of runs that may hold the key while this one does. Zero means 1, or
@@ -23,7 +23,7 @@ type KeyAcquire struct {
 	Latest bool `json:"latest,omitzero"`
 	// MinHold keeps what is granted blocked for that long after the grant, even if the hold ends sooner.
 	MinHold Duration `json:"min_hold,omitzero"`
-	// Poll limits how long the server holds back one answer. Nil means DefaultPoll.
+	// Poll asks for a QueuedAnswer if the request still waits after that time.
 	Poll   *Duration `json:"poll,omitzero"`
 	Reason string    `json:"reason,omitzero"`
 	Once
@@ -62,6 +62,8 @@ type KeyRelease struct {
 	Failed
 	// Close also closes Session, unless that has other holds or requests.
 	Close bool `json:"close,omitzero"`
+	// Success claims that the work has succeeded (rule 29). Nodes of 0.9.0 refuse it.
+	Success bool `json:"success,omitzero"`
 }
 
 // KeyReleased is the 200 answer to KeyRelease.
@@ -127,8 +129,9 @@ type Check struct {
 	Token uint64 `json:"token"`
 }
 
-// Checked is the 200 answer to Check.
+// Checked is the 200 answer to Check. A stale token is refused as not_held.
 type Checked struct {
+	// Valid is false only if a node of 0.9.0 responds.
 	Valid bool `json:"valid"`
 	// Current has the tokens of the first holds of the name. Valid counts for all.
 	Current []uint64 `json:"current"`

@@ -14,7 +14,7 @@ const (
 	MaxKeepalives = 1000
 	// MaxRefs limits the references of one acquire or release.
 	MaxRefs = 64
-	// DefaultPoll is how long the server holds back one HTTP answer to a waiting acquire.
+	// DefaultPoll is the poll that the Go client sends if an acquire has none.
 	DefaultPoll = 25 * time.Second
 	// MaxPoll limits the poll of a request.
 	MaxPoll = time.Hour
@@ -47,6 +47,9 @@ const (
 	// make several sessions one client (rule 32). A client with one session needs none.
 	HeaderClientID = "Lockd-Client-Id"
 )
+
+// AgentLockctl is the User-Agent of lockctl, whose release is a success unless it says otherwise (rule 29).
+const AgentLockctl = "lockctl"
 
 // The media types of answers.
 const (

@@ -18,7 +18,7 @@ type LockAcquire struct {
 	Refs  []LockWant `json:"refs,omitzero"`
 	RunID string     `json:"run_id"`
 	// Send Session, or TTL to open a session for this acquire alone. Wait needs one of
-	// them.
+	// them. With neither, the acquire must ask for a persistent hold.
 	Session string   `json:"session,omitzero"`
 	TTL     Duration `json:"ttl,omitzero"`
 	// Wait is how long the request may wait in the queue. Zero means not at all.
@@ -31,7 +31,7 @@ type LockAcquire struct {
 	Latest bool `json:"latest,omitzero"`
 	// MinHold keeps what is granted blocked for that long after the grant, even if the hold ends sooner.
 	MinHold Duration `json:"min_hold,omitzero"`
-	// Poll limits how long the server holds back one answer. Nil means DefaultPoll.
+	// Poll asks for a QueuedAnswer if the request still waits after that time.
 	Poll   *Duration `json:"poll,omitzero"`
 	Reason string    `json:"reason,omitzero"`
 	Once
@@ -56,7 +56,7 @@ type Grant struct {
 	Token uint64 `json:"token"`
 	// Previous is nil unless the last holder ended badly.
 	Previous *Previous `json:"previous,omitzero"`
-	// PreviousFailure is nil unless the work of the last holder has failed.
+	// PreviousFailure is nil unless the work of an earlier holder has failed, or Previous is set.
 	PreviousFailure *PreviousFailure `json:"previous_failure,omitzero"`
 }
 
@@ -117,6 +117,8 @@ type LockRelease struct {
 	Failed
 	// Close also closes Session, unless that has other holds or requests.
 	Close bool `json:"close,omitzero"`
+	// Success claims that the work has succeeded (rule 29). Nodes of 0.9.0 refuse it.
+	Success bool `json:"success,omitzero"`
 }
 
 // LockReleased is the 200 answer to LockRelease.

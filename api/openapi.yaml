@@ -9,9 +9,9 @@ info:
     in `_ms`. Times are in RFC 3339 and UTC.
 
     Requests are strict: an unknown field, a wrong type or a bad value is `400 invalid_request`, and the detail names the
-    field. Later versions may add fields to responses, so ignore fields that you do not know.
+    field. The schemas of responses are open, because later versions may add fields.
 
-    Only status 200 grants a lock. 202 means that the request still waits, although some generated clients take it for a success.
+    A 2xx to an acquire is a grant, unless you send `poll` and so ask for a 202 while the request waits.
 
     Every response has the headers Lockd-Node, Lockd-Index and Lockd-Request-Id, and Lockd-Leader if the node knows a
     leader. A client may choose the request id. Responses with status 429 and 503 have Retry-After. A header of more than 32 KiB,
@@ -44,9 +44,9 @@ paths:
       summary: Acquire a key
       description: |
         With `wait`, a request that cannot be granted joins the queue. The response comes when the request is granted or the
-        wait times out. If neither happens within `poll`, the response is 202: send the same body again to keep waiting.
+        wait times out. With `poll`, the response is 202 if neither happens within that time: send the same body again to keep waiting.
 
-        If the response is lost, send the same body again, to any node: the run gets the lock that it may already have. With `ttl`,
+        If the response is lost, send the same `run_id` again, to any node: the run gets the lock that it may already have. With `ttl`,
         count the lease from before you sent the request, and keep the session alive. docs/HTTP.md has complete programs.
       requestBody:
         required: true
@@ -65,7 +65,7 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/KeyAcquired'}
         "202":
-          description: The request waits. Send the same body again, to any node; it keeps its place in the queue.
+          description: Only with `poll`. The request waits. Send the same body again, to any node; it keeps its place in the queue.
           headers: *headers
           content:
             application/json:
@@ -172,7 +172,7 @@ paths:
       tags: [keys]
       operationId: getKey
       summary: Show a key with its first holders and waiting requests
-      description: A request with a body gets 405 if the path is that of a command, such as /v1/keys/acquire.
+      description: The path of a command, such as /v1/keys/acquire, gets 405. Read such a key with ?key=.
       parameters:
         - $ref: '#/components/parameters/KeyPath'
         - $ref: '#/components/parameters/After'
@@ -213,7 +213,7 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/LockAcquired'}
         "202":
-          description: The request waits. Send the same body again, to any node; it keeps its place in the queue.
+          description: Only with `poll`. The request waits. Send the same body again, to any node; it keeps its place in the queue.
           headers: *headers
           content:
             application/json:
@@ -348,7 +348,7 @@ paths:
       tags: [locks]
       operationId: getLock
       summary: Show a reference with its first holders and waiting requests
-      description: A request with a body gets 405 if the path is that of a command, such as /v1/locks/acquire.
+      description: The path of a command, such as /v1/locks/acquire, gets 405. Read such a reference with ?ref=.
       parameters:
         - $ref: '#/components/parameters/RefPath'
         - $ref: '#/components/parameters/After'
@@ -841,7 +841,8 @@ paths:
     post:
       tags: [locks]
       operationId: check
-      summary: Report whether a token still belongs to a hold
+      summary: Check that a token still belongs to a hold
+      description: A stale token is refused as `not_held`.
       parameters:
         - $ref: '#/components/parameters/Consistency'
       requestBody:
@@ -859,6 +860,7 @@ paths:
         "400": {$ref: '#/components/responses/InvalidRequest'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
+        "409": {$ref: '#/components/responses/Refused'}
         "413": {$ref: '#/components/responses/TooLarge'}
         "415": {$ref: '#/components/responses/UnsupportedMediaType'}
         "429": {$ref: '#/components/responses/Overloaded'}
@@ -1043,7 +1045,8 @@ paths:
       description: |
         Send a keepalive every third of the TTL; if it fails, try the next node at once. Count the lease from before you sent the
         last keepalive that returned 200, on a monotonic clock, and stop your work before the lease expires.
-        `session_not_found` means that all locks of the session are lost.
+        `session_not_found` means that all locks of the session are lost. A session that an acquire with `ttl` has opened gets
+        `not_held` once it has lost any of its locks. Another session reports that in `lost`.
       parameters:
         - $ref: '#/components/parameters/SessionPath'
       requestBody:
@@ -1062,6 +1065,7 @@ paths:
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "404": {$ref: '#/components/responses/SessionNotFound'}
+        "409": {$ref: '#/components/responses/Refused'}
         "413": {$ref: '#/components/responses/TooLarge'}
         "415": {$ref: '#/components/responses/UnsupportedMediaType'}
         "429": {$ref: '#/components/responses/Overloaded'}
@@ -2238,12 +2242,10 @@ components:
     Readiness:
       type: object
       required: [status]
-      additionalProperties: false
       properties: {status: {type: string, enum: [live, ready]}}
     ClientInfo:
       type: object
       description: What a client says about itself, for display
-      additionalProperties: false
       properties:
         name: {type: string, maxLength: 256}
         host: {type: string, maxLength: 256}
@@ -2252,7 +2254,6 @@ components:
       type: object
       description: The last holder, or a writer whose work no later one has repaired, if its session expired or its hold was broken (rule 34)
       required: [run_id, end]
-      additionalProperties: false
       properties:
         run_id: {$ref: '#/components/schemas/RunId'}
         end: {type: string, enum: [expired, broken]}
@@ -2277,16 +2278,16 @@ components:
     Kept: {type: boolean, description: 'The hold has outlasted its job: a persistent one has taken its place'}
     FailedFields:
       type: object
-      description: A release can say that the work has failed
+      description: 'How the work has ended (rule 29). A release that says nothing is not a success, unless it has seq. It is a failure if the hold has until_success or keep_on_failure'
       properties:
+        success: {type: boolean, description: 'true claims a success. false reports a failure'}
         failure: {type: string, minLength: 1, description: Why the work has failed. The node makes one line of at most 256 bytes of it}
         no_keep: {type: boolean, description: Releases the hold despite its keep_on_failure}
         unfinished: {type: boolean, description: 'The job was cancelled or never began, so it counts as neither a success nor a failure (rule 29)'}
     PreviousFailure:
       type: object
-      description: The last holder, or a writer whose work no later one has repaired, if its work has failed (rule 34)
+      description: The last holder, or a writer whose work no later one has repaired, if its work has failed, or its hold has expired or was broken. In the last two cases, failure is "expired" or "broken" (rule 34)
       required: [run_id, failure]
-      additionalProperties: false
       properties:
         run_id: {$ref: '#/components/schemas/RunId'}
         failure: {$ref: '#/components/schemas/Failure'}
@@ -2300,7 +2301,6 @@ components:
     UseCounts:
       type: object
       required: [free, in_use, out_of_service]
-      additionalProperties: false
       properties:
         free: {type: integer, minimum: 0}
         in_use: {type: integer, minimum: 0}
@@ -2318,13 +2318,11 @@ components:
     ResourceChanged:
       type: object
       required: [changed]
-      additionalProperties: false
       properties:
         changed: {type: boolean, description: False if it was already in the requested state}
     Resource:
       type: object
       required: [ref, labels, state, holders]
-      additionalProperties: false
       properties:
         ref: {$ref: '#/components/schemas/Reference'}
         labels: {$ref: '#/components/schemas/Labels'}
@@ -2342,7 +2340,6 @@ components:
       type: object
       description: Only the first page has the counts and the queue, and only if they are not zero
       required: [resources]
-      additionalProperties: false
       properties:
         resources: {type: array, items: {$ref: '#/components/schemas/Resource'}}
         counts: {$ref: '#/components/schemas/UseCounts'}
@@ -2355,7 +2352,6 @@ components:
       type: object
       description: Blocks new work on a reference and everything below it (rule 27). user, client, reason and ends_at come from the last request that set it
       required: [ref, id, client, reason, frozen_at, frozen_ms]
-      additionalProperties: false
       properties:
         ref: {$ref: '#/components/schemas/Reference'}
         id: {$ref: '#/components/schemas/FreezeId'}
@@ -2378,7 +2374,6 @@ components:
     FreezeAnswer:
       type: object
       required: [freeze, replaced]
-      additionalProperties: false
       properties:
         freeze: {$ref: '#/components/schemas/Freeze'}
         replaced: {type: boolean, description: A freeze with this id already existed}
@@ -2391,7 +2386,6 @@ components:
         ref: {$ref: '#/components/schemas/Reference'}
     BuildNumberRemoved:
       type: object
-      additionalProperties: false
       properties:
         build_number: {$ref: '#/components/schemas/BuildNumber', description: Absent if the reference had none}
     FreezeRemove:
@@ -2405,20 +2399,17 @@ components:
     FreezesRemoved:
       type: object
       required: [removed]
-      additionalProperties: false
       properties:
         removed: {type: array, items: {$ref: '#/components/schemas/Freeze'}, description: Empty if there was no such freeze}
     FreezeList:
       type: object
       required: [freezes]
-      additionalProperties: false
       properties:
         freezes: {type: array, items: {$ref: '#/components/schemas/Freeze'}}
         next: {type: string, description: Send it as `after` to get the next page. Absent on the last page}
     Work:
       type: object
       required: [ref, running, running_count, persistent, persistent_count]
-      additionalProperties: false
       properties:
         ref: {$ref: '#/components/schemas/Reference'}
         running: {type: array, items: {$ref: '#/components/schemas/NamedHold'}, description: 'The first 20 holds under which a job may be running: holds in sessions, Terraform and FleetLock holds, and lock delays'}
@@ -2442,7 +2433,6 @@ components:
     Promoted:
       type: object
       required: [result, run_id, position, waiting]
-      additionalProperties: false
       properties:
         result: {type: string, const: promoted}
         run_id: {$ref: '#/components/schemas/RunId'}
@@ -2480,7 +2470,6 @@ components:
         freeze: {type: boolean, description: 'Only nodes of 0.9.0 send it. Skip this entry, which is not a hold: the accompanying `freezes` describes the freeze'}
     Hold:
       allOf: [{$ref: '#/components/schemas/HoldFields'}]
-      unevaluatedProperties: false
       properties:
         ref: {$ref: '#/components/schemas/Reference', description: 'In a conflict, the reference of the hold. It may be above or below the one that was requested'}
     Wait:
@@ -2488,7 +2477,6 @@ components:
       description: A waiting request
       required: [run_id, session, mode, position, waited_ms, blocked_by, client]
       allOf: [{$ref: '#/components/schemas/Attributes'}]
-      unevaluatedProperties: false
       properties:
         request: {$ref: '#/components/schemas/RequestNumber'}
         parked: {$ref: '#/components/schemas/Parked'}
@@ -2531,20 +2519,19 @@ components:
     AcquireFields:
       type: object
       description: |
-        Send `session`, or `ttl` to open a session for this acquire alone, but not both. `wait` needs one of them. `poll` limits
-        how long the server holds back one response, 25s if absent. ttl is from 1s to 24h, wait at most 8784h, poll at most 1h.
-      required: [run_id]
+        Send `session`, or `ttl` to open a session for this acquire alone, but not both. `wait` needs one of them. With neither,
+        send `persistent`, or for references `hold_for` or `extend`. ttl is from 1s to 24h, wait at most 8784h, poll at most 1h.
       allOf: [{$ref: '#/components/schemas/OnceFields'}]
       not: {anyOf: [{required: [ttl, session]}, {required: [ttl, seq]}]}
       properties:
-        run_id: {$ref: '#/components/schemas/RunId'}
+        run_id: {$ref: '#/components/schemas/RunId', description: 'Optional with ttl, unless you send poll or persistent. The node then makes one. To retry, send a new one for each lock'}
         ttl: {$ref: '#/components/schemas/Duration', description: 'The lock expires this long after its last keepalive. Send one every third of this time'}
         wait: {$ref: '#/components/schemas/Duration', description: 'How long the request may wait in the queue. Without it, a request for a taken lock is refused as `occupied`'}
         persistent: {type: boolean, description: 'The hold belongs to no session and stays until it is released or broken, or its hold_for expires. session or ttl is then for the waiting request alone.'}
         open: {$ref: '#/components/schemas/SessionOpen', description: 'Opens the session first, if it is only reserved. Needs session and seq'}
         latest: {type: boolean, description: 'Once queued or granted, the request cancels your older waiting request with latest for the same names, which gets `superseded`. Needs wait, session and seq'}
         min_hold: {$ref: '#/components/schemas/Duration', description: 'At most 24h. If the hold ends within this time of its first grant, what it held exclusively, or its slot, stays blocked for every run for the remaining time'}
-        poll: {$ref: '#/components/schemas/Duration', description: 'After this time the response is 202. Send the same body again, to any node, to keep your place. Stay below the timeouts of proxies'}
+        poll: {$ref: '#/components/schemas/Duration', description: 'Asks for a 202 if the request still waits after this time. Send the same body again, to any node, to keep your place. Stay below the timeouts of proxies'}
         reason: {$ref: '#/components/schemas/Reason'}
     KeyAcquire:
       type: object
@@ -2561,7 +2548,6 @@ components:
     KeyAcquired:
       type: object
       required: [result, key, run_id, token, reentrant, acquired_at, limit, slot]
-      additionalProperties: false
       properties:
         result: {type: string, const: acquired}
         key: {$ref: '#/components/schemas/KeyName'}
@@ -2588,7 +2574,6 @@ components:
       type: object
       description: token is absent if the run held nothing and only a waiting request was withdrawn
       required: [result, key, run_id]
-      additionalProperties: false
       properties:
         result: {type: string, const: released}
         key: {$ref: '#/components/schemas/KeyName'}
@@ -2624,7 +2609,6 @@ components:
     Broken:
       type: object
       required: [result, run_id, token]
-      additionalProperties: false
       properties:
         result: {type: string, const: broken}
         run_id: {$ref: '#/components/schemas/RunId'}
@@ -2633,7 +2617,6 @@ components:
       type: object
       description: 'A page of the holders and of the waiting requests. Send `next` as `after` to get the next page'
       required: [key, occupied, holders, waiters, holder_count, waiter_count, limit]
-      additionalProperties: false
       properties:
         key: {$ref: '#/components/schemas/KeyName'}
         occupied: {type: boolean}
@@ -2648,7 +2631,6 @@ components:
       type: object
       description: 'Sorted by name. Send `next` as `after` to get the next page'
       required: [keys, index]
-      additionalProperties: false
       properties:
         keys: {type: array, items: {$ref: '#/components/schemas/Key'}}
         index: {type: integer, format: int64, minimum: 0}
@@ -2657,7 +2639,6 @@ components:
     LockWant:
       type: object
       required: [ref]
-      additionalProperties: false
       properties:
         ref: {$ref: '#/components/schemas/Reference'}
         mode: {$ref: '#/components/schemas/Mode'}
@@ -2679,7 +2660,6 @@ components:
       type: object
       required: [ref, mode, scope, token]
       allOf: [{$ref: '#/components/schemas/Attributes'}]
-      unevaluatedProperties: false
       properties:
         limit: {type: integer, minimum: 2}
         slot: {$ref: '#/components/schemas/Slot'}
@@ -2694,7 +2674,6 @@ components:
     LockAcquired:
       type: object
       required: [result, run_id, reentrant, locks, acquired_at]
-      additionalProperties: false
       properties:
         result: {type: string, const: acquired}
         run_id: {$ref: '#/components/schemas/RunId'}
@@ -2716,7 +2695,6 @@ components:
     FleetLockError:
       type: object
       required: [kind, value]
-      additionalProperties: false
       properties:
         kind: {type: string, minLength: 1, description: The `code` of the problem}
         value: {type: string, minLength: 1, description: The `detail` of the problem}
@@ -2752,7 +2730,6 @@ components:
     LockReleased:
       type: object
       required: [result, refs]
-      additionalProperties: false
       properties:
         result: {type: string, const: released}
         refs: {type: array, items: {$ref: '#/components/schemas/Reference'}}
@@ -2774,7 +2751,6 @@ components:
         A page of the holders and of the waiting requests. Send `next` as `after` to get the next page. covered_by lists the
         first ten tree holds on references above this one.
       required: [ref, holders, waiters, holder_count, waiter_count, covered_by]
-      additionalProperties: false
       properties:
         ref: {$ref: '#/components/schemas/Reference'}
         holders: {type: array, items: {$ref: '#/components/schemas/Hold'}}
@@ -2791,7 +2767,6 @@ components:
       type: object
       description: 'Sorted by name. Send `next` as `after` to get the next page'
       required: [locks, index]
-      additionalProperties: false
       properties:
         locks: {type: array, items: {$ref: '#/components/schemas/Lock'}}
         index: {type: integer, format: int64, minimum: 0}
@@ -2800,7 +2775,6 @@ components:
     Conflict:
       type: object
       required: [ref, holders, waiting]
-      additionalProperties: false
       properties:
         ref: {$ref: '#/components/schemas/Reference'}
         holders: {type: array, description: The first holds in the way, items: {$ref: '#/components/schemas/Hold'}}
@@ -2809,7 +2783,6 @@ components:
     Queued:
       type: object
       required: [result, position, waiting, wait_left_ms, session]
-      additionalProperties: false
       properties:
         result: {type: string, const: queued}
         position: {type: integer, minimum: 1}
@@ -2825,7 +2798,6 @@ components:
       type: object
       description: Has either key or ref. The newest ending is first
       required: [endings]
-      additionalProperties: false
       allOf: [{oneOf: [{required: [key]}, {required: [ref]}]}]
       properties:
         key: {$ref: '#/components/schemas/KeyName'}
@@ -2834,7 +2806,6 @@ components:
     Timeline:
       type: object
       required: [spans, complete_since, now]
-      additionalProperties: false
       properties:
         spans: {type: array, items: {$ref: '#/components/schemas/TimelineSpan'}, description: 'The spans that have ended, most recently ended first'}
         ongoing: {type: array, items: {$ref: '#/components/schemas/TimelineSpan'}, description: 'The current freezes, holds and waiting requests. Only on the first page'}
@@ -2846,7 +2817,6 @@ components:
       type: object
       description: A period in which a key or a reference was held, waited for or frozen
       required: [kind, mode, started_at, waited_ms, held_ms]
-      additionalProperties: false
       properties:
         key: {$ref: '#/components/schemas/KeyName'}
         ref: {$ref: '#/components/schemas/Reference'}
@@ -2874,7 +2844,6 @@ components:
         How a grant ended. `replaced` means that only the token changed: the run moved its hold to another session or
         strengthened it, and got a new token. The times are for display. scope is absent for keys.
       required: [run_id, token, mode, end, acquired_at, ended_at, held_ms]
-      additionalProperties: false
       properties:
         key: {type: string, description: Only in a list of breaks or losses}
         ref: {type: string, description: Only in a list of breaks or losses}
@@ -2896,7 +2865,6 @@ components:
       type: object
       description: Who broke or lifted the hold, or promoted the request, and why. client is the client information sent with the break, or else the host that sent it
       required: [reason]
-      additionalProperties: false
       properties:
         address: {type: string}
         user: {$ref: '#/components/schemas/Owner'}
@@ -2915,15 +2883,13 @@ components:
     Checked:
       type: object
       required: [valid, current, highest]
-      additionalProperties: false
       properties:
-        valid: {type: boolean}
+        valid: {type: boolean, description: 'False only from a node of 0.9.0. Later nodes refuse a stale token'}
         current: {type: array, description: 'The tokens of the first holds of the name. `valid` considers all holds', items: {$ref: '#/components/schemas/Token'}}
         highest: {type: integer, format: int64, minimum: 0}
     NamedHold:
       description: A hold with its key or ref
       allOf: [{$ref: '#/components/schemas/HoldFields'}, {oneOf: [{required: [key]}, {required: [ref]}]}]
-      unevaluatedProperties: false
       properties:
         key: {$ref: '#/components/schemas/KeyName'}
         ref: {$ref: '#/components/schemas/Reference'}
@@ -2932,7 +2898,6 @@ components:
       description: Either key or refs
       required: [session, position, wait_ms, waited_ms, blocked_by, client]
       allOf: [{$ref: '#/components/schemas/Attributes'}, {oneOf: [{required: [key]}, {required: [refs]}]}]
-      unevaluatedProperties: false
       properties:
         request: {$ref: '#/components/schemas/RequestNumber'}
         parked: {$ref: '#/components/schemas/Parked'}
@@ -2956,7 +2921,6 @@ components:
       type: object
       description: 'A page of the holds, keys before references, sorted by name. Send `next` as `after` to get the next page'
       required: [run_id, holds, hold_count]
-      additionalProperties: false
       properties:
         hidden: {$ref: '#/components/schemas/Hidden'}
         user: {$ref: '#/components/schemas/Owner'}
@@ -2969,14 +2933,12 @@ components:
     ReleasedCount:
       type: object
       required: [released]
-      additionalProperties: false
       properties:
         released: {type: integer, minimum: 0}
     SessionOpen:
       type: object
       description: 'ttl is from 1s to 24h, lock_delay from 0s to 1m'
       required: [ttl]
-      additionalProperties: false
       properties:
         ttl: {$ref: '#/components/schemas/Duration'}
         lock_delay: {$ref: '#/components/schemas/Duration'}
@@ -2985,7 +2947,6 @@ components:
     SessionOpened:
       type: object
       required: [id, ttl_ms, lock_delay_ms, expires_in_ms]
-      additionalProperties: false
       properties:
         id: {$ref: '#/components/schemas/SessionId'}
         ttl_ms: {$ref: '#/components/schemas/Milliseconds'}
@@ -2995,7 +2956,6 @@ components:
     SessionKept:
       type: object
       required: [id, ttl_ms, expires_in_ms, lost]
-      additionalProperties: false
       properties:
         id: {$ref: '#/components/schemas/SessionId'}
         ttl_ms: {$ref: '#/components/schemas/Milliseconds'}
@@ -3010,7 +2970,6 @@ components:
     Alive:
       type: object
       required: [id, expires_in_ms, lost]
-      additionalProperties: false
       properties:
         id: {$ref: '#/components/schemas/SessionId'}
         expires_in_ms: {$ref: '#/components/schemas/Milliseconds'}
@@ -3018,14 +2977,12 @@ components:
     KeptAlive:
       type: object
       required: [alive, gone]
-      additionalProperties: false
       properties:
         alive: {type: array, items: {$ref: '#/components/schemas/Alive'}}
         gone: {type: array, items: {type: string}}
     Session:
       type: object
       required: [id, ttl_ms, lock_delay_ms, private, opened_at, holds, requests, lost, client]
-      additionalProperties: false
       properties:
         user: {$ref: '#/components/schemas/Owner'}
         id: {$ref: '#/components/schemas/SessionId'}
@@ -3042,7 +2999,6 @@ components:
       type: object
       description: 'Sessions in the order in which they were opened. Send `next` as `after` to get the next page'
       required: [sessions, index]
-      additionalProperties: false
       properties:
         sessions: {type: array, items: {$ref: '#/components/schemas/Session'}}
         index: {type: integer, format: int64, minimum: 0}
@@ -3054,7 +3010,6 @@ components:
     User:
       type: object
       required: [name, allow, former_token]
-      additionalProperties: false
       properties:
         name: {type: string}
         allow: {$ref: '#/components/schemas/Rules'}
@@ -3062,7 +3017,6 @@ components:
     UserList:
       type: object
       required: [users]
-      additionalProperties: false
       properties:
         users: {type: array, items: {$ref: '#/components/schemas/User'}}
         next: {type: string}
@@ -3089,7 +3043,6 @@ components:
     Credentials:
       type: object
       required: [user, token, addresses]
-      additionalProperties: false
       properties:
         user: {type: string}
         token: {type: string}
@@ -3098,13 +3051,11 @@ components:
     Confirmation:
       type: object
       required: [detail]
-      additionalProperties: false
       properties:
         detail: {type: string}
     Access:
       type: object
       required: [closed, user, allow]
-      additionalProperties: false
       properties:
         closed: {type: boolean}
         user: {type: string}
@@ -3112,7 +3063,6 @@ components:
     Overview:
       type: object
       required: [names, total]
-      additionalProperties: false
       properties:
         names: {type: array, items: {$ref: '#/components/schemas/Summary'}}
         above:
@@ -3141,7 +3091,6 @@ components:
       type: object
       description: How the jobs on a resource have ended. The fields are as in Resource
       required: [ref]
-      additionalProperties: false
       properties:
         ref: {$ref: '#/components/schemas/Reference'}
         succeeded_at: {$ref: '#/components/schemas/Time'}
@@ -3154,7 +3103,6 @@ components:
     Summary:
       type: object
       required: [holder_count, waiter_count]
-      additionalProperties: false
       properties:
         key: {type: string}
         ref: {type: string}
@@ -3175,7 +3123,6 @@ components:
     Waiter:
       type: object
       required: [run_id, waited_ms]
-      additionalProperties: false
       properties:
         user: {$ref: '#/components/schemas/Owner'}
         run_id: {$ref: '#/components/schemas/RunId'}
@@ -3188,7 +3135,6 @@ components:
     Activity:
       type: object
       required: [since, samples, elections]
-      additionalProperties: false
       properties:
         since: {type: string, format: date-time, description: 'When the node started'}
         samples: {type: array, items: {$ref: '#/components/schemas/Sample'}, description: 'Oldest first. The last one is current'}
@@ -3196,7 +3142,6 @@ components:
     Sample:
       type: object
       required: [at, commands, grants, losses, holds, waiting, sessions]
-      additionalProperties: false
       properties:
         at: {type: string, format: date-time}
         commands: {type: integer, format: int64, minimum: 0, description: 'Since the node started'}
@@ -3208,7 +3153,6 @@ components:
     Election:
       type: object
       required: [at, leader, term]
-      additionalProperties: false
       properties:
         at: {type: string, format: date-time}
         leader: {type: string}
@@ -3222,7 +3166,6 @@ components:
     LoginLink:
       type: object
       required: [url]
-      additionalProperties: false
       properties:
         url: {type: string}
     Thaw:
@@ -3234,7 +3177,6 @@ components:
     Permission:
       type: object
       required: [allowed, allow]
-      additionalProperties: false
       properties:
         allowed: {type: boolean}
         rule: {type: string, description: The rule that allows it}
@@ -3242,21 +3184,18 @@ components:
     BreakList:
       type: object
       required: [breaks]
-      additionalProperties: false
       properties:
         breaks: {type: array, items: {$ref: '#/components/schemas/Ending'}}
         next: {type: string}
     LossList:
       type: object
       required: [losses]
-      additionalProperties: false
       properties:
         losses: {type: array, items: {$ref: '#/components/schemas/Ending'}}
         next: {type: string}
     Leader:
       type: object
       required: [id, client_url, term]
-      additionalProperties: false
       properties:
         id: {type: string}
         client_url: {type: string}
@@ -3269,7 +3208,6 @@ components:
     LeaderRef:
       type: object
       required: [id, client_url]
-      additionalProperties: false
       properties:
         id: {type: string}
         client_url: {type: string}
@@ -3277,14 +3215,12 @@ components:
       type: object
       description: 'The hash of the lock table. Two nodes with the same index must have the same hash, unless one of them ran an older build that lacks a field'
       required: [index, hash]
-      additionalProperties: false
       properties:
         index: {type: integer, format: int64, minimum: 0}
         hash: {type: string, pattern: '^[0-9a-f]{16}$'}
     Member:
       type: object
       required: [id, member_id, peer_addr, client_url, suffrage, healthy, applied_lag]
-      additionalProperties: false
       properties:
         id: {type: string, description: 'The name. While a member is being replaced, two members have the same name', example: n1}
         member_id: {type: string, description: Unique among all past and present members, example: n1-4f2a90c1}
@@ -3351,7 +3287,6 @@ components:
       type: object
       description: Something that makes a new connection fail, or keeps a node from one of its tasks
       required: [member, kind, text, remedy]
-      additionalProperties: false
       properties:
         member:
           description: The name of the member that has found it
@@ -3365,14 +3300,12 @@ components:
       type: object
       description: When clients accept the certificate of the member's client port. Absent without TLS
       required: [not_before, not_after]
-      additionalProperties: false
       properties:
         not_before: {$ref: '#/components/schemas/Time'}
         not_after: {$ref: '#/components/schemas/Time'}
     Voters:
       type: object
       required: [self, client_urls]
-      additionalProperties: false
       properties:
         self:
           description: The client URL of this node. If the client used a different URL, there is a proxy in between
@@ -3390,7 +3323,6 @@ components:
     MemberEntry:
       type: object
       required: [name, id, state, replaceable]
-      additionalProperties: false
       properties:
         name: {type: string, example: n1}
         id: {type: string, example: n1-4f2a90c1}
@@ -3400,7 +3332,6 @@ components:
     MemberList:
       type: object
       required: [members]
-      additionalProperties: false
       properties:
         members: {type: array, items: {$ref: '#/components/schemas/MemberEntry'}}
     MemberName:
@@ -3412,7 +3343,6 @@ components:
     Invitation:
       type: object
       required: [name, id, command, expires_at]
-      additionalProperties: false
       properties:
         name: {type: string}
         id: {type: string, description: The id that the new machine will have}
@@ -3427,7 +3357,6 @@ components:
     MembersRemoved:
       type: object
       required: [detail, key_file]
-      additionalProperties: false
       properties:
         detail: {type: string, description: What was done and what to do next}
         key_file: {type: string, description: 'Where this node stores the cluster key. Rotate the key: anyone who has it can pose as any member'}
@@ -3435,7 +3364,6 @@ components:
       type: object
       description: The file system with the member's files. Absent if the member cannot find out
       required: [total_bytes, free_bytes]
-      additionalProperties: false
       properties:
         total_bytes: {type: integer, format: int64, minimum: 0}
         free_bytes:
@@ -3446,7 +3374,6 @@ components:
     Status:
       type: object
       required: [node, role, term, leader, applied_index, commit_index, state_hash, members, version]
-      additionalProperties: false
       properties:
         node: {type: string}
         role: {type: string, enum: [leader, follower, candidate, shutdown]}
@@ -3474,7 +3401,6 @@ components:
       type: object
       description: The data of one message of the event stream. key or ref is the name that has changed
       required: [kind, at]
-      additionalProperties: false
       properties:
         by: {type: string, description: 'The user who broke or lifted the hold, or removed the freeze'}
         user: {$ref: '#/components/schemas/Owner'}
@@ -3508,7 +3434,6 @@ components:
     StreamMessage:
       type: object
       description: 'One entry of a message from a node: a response if it has an id'
-      additionalProperties: false
       allOf: [{oneOf: [{required: [id, status, index, body]}, {required: [hello]}, {required: [leader]}, {required: [lost]}]}]
       properties:
         id: {type: integer, format: int64, minimum: 1, maximum: 9007199254740991}
@@ -3520,13 +3445,11 @@ components:
         hello:
           type: object
           required: [node, max_in_flight, max_waiting, max_message_bytes]
-          additionalProperties: false
           properties: {node: {type: string}, max_in_flight: {type: integer}, max_waiting: {type: integer}, max_message_bytes: {type: integer}}
         leader: {$ref: '#/components/schemas/Leader'}
         lost:
           type: object
           required: [session]
-          additionalProperties: false
           properties:
             session: {$ref: '#/components/schemas/SessionId'}
             ended: {type: string, enum: [expired, closed]}
@@ -3536,7 +3459,6 @@ components:
       type: object
       description: Every error response (RFC 9457)
       required: [type, title, status, detail, code, retryable, applied]
-      additionalProperties: false
       allOf:
         - {if: {properties: {status: {const: 400}}}, then: {properties: {code: {enum: [invalid_request]}}}}
         - {if: {properties: {status: {const: 401}}}, then: {properties: {code: {enum: [unauthenticated]}}}}
@@ -3553,7 +3475,7 @@ components:
         - {if: {properties: {status: {const: 500}}}, then: {properties: {code: {enum: [internal]}}}}
         - {if: {properties: {status: {const: 503}}}, then: {properties: {code: {enum: [no_leader, outcome_unknown, shutting_down, frozen]}}}}
         - {if: {properties: {code: {const: occupied}}}, then: {required: [result], oneOf: [{required: [key, holders, waiting]}, {required: [conflicts]}], properties: {result: {const: occupied}}}, else: {not: {anyOf: [{required: [holders]}, {required: [conflicts]}, {required: [waited_ms]}, {required: [withdrawn]}]}}}
-        - {if: {properties: {code: {const: not_held}}}, then: {required: [result], oneOf: [{required: [key]}, {required: [refs]}], properties: {result: {const: not_held}}}, else: {not: {anyOf: [{required: [refs]}, {required: [attempting_run_id]}]}}}
+        - {if: {properties: {code: {const: not_held}}}, then: {required: [result], oneOf: [{required: [key]}, {required: [refs]}, {required: [lost]}], properties: {result: {const: not_held}}}, else: {not: {anyOf: [{required: [refs]}, {required: [attempting_run_id]}]}}}
         - {if: {properties: {code: {const: deadlock}}}, then: {required: [result], properties: {result: {const: deadlock}}}, else: {not: {required: [cycle]}}}
         - {if: {properties: {code: {const: limit_mismatch}}}, else: {not: {required: [limit]}}}
       properties:
@@ -3579,6 +3501,9 @@ components:
         repeated: {type: boolean, description: 'An earlier copy of the command was refused. The response names what is in the way now, which may be nothing'}
         attempting_run_id: {$ref: '#/components/schemas/RunId'}
         refs: {type: array, items: {$ref: '#/components/schemas/Reference'}}
+        lost: {type: integer, format: int64, minimum: 1, description: 'For a keepalive, how many locks the session has lost'}
+        current: {type: array, description: 'For a check, the tokens of the first holds of the name', items: {$ref: '#/components/schemas/Token'}}
+        highest: {type: integer, format: int64, minimum: 1, description: 'For a check, the highest token ever granted'}
         cycle: {type: array, items: {$ref: '#/components/schemas/RunId'}, description: Each run waits for the next. Absent for a repeated command if the runs no longer wait for each other.}
         limit: {type: integer, minimum: 1, description: 'The limit with which the run holds the name. Absent if it shares a reference without one'}
         values: {type: object, additionalProperties: {type: array, items: {type: string}}, description: 'For no_match, the first existing values of each label in the conditions, or of all labels if no resource has those labels'}

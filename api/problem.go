@@ -215,6 +215,11 @@ type Problem struct {
 	// AttemptingRunID is the run of a not_held request, and Refs what it does not hold.
 	AttemptingRunID string   `json:"attempting_run_id,omitzero"`
 	Refs            []string `json:"refs,omitzero"`
+	// Lost is as in SessionKept, if a keepalive is refused as not_held.
+	Lost uint64 `json:"lost,omitzero"`
+	// Current and Highest are as in Checked, if a Check is refused as not_held.
+	Current []uint64 `json:"current,omitzero"`
+	Highest uint64   `json:"highest,omitzero"`
 	// Cycle has the runs of a deadlock. Each waits for the next; the last is the first.
 	Cycle []string `json:"cycle,omitzero"`
 	// Hidden says that Cycle is left out, because it leads through names that the caller may not read.

@@ -184,9 +184,10 @@ type Previous struct {
 	End   End    `json:"end"`
 }
 
-// PreviousFailure says that the last holder of a name released it after its work had failed.
+// PreviousFailure says that an earlier holder of a name has failed, has crashed or was broken (rule 34).
 type PreviousFailure struct {
-	RunID   string `json:"run_id"`
+	RunID string `json:"run_id"`
+	// Failure is the text of the holder's release, or else "expired" or "broken".
 	Failure string `json:"failure"`
 }
 

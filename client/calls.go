@@ -164,24 +164,28 @@ func remove[T any](ctx context.Context, c *Client, path string) (*T, error) {
 // isOnce reports whether the cluster applies copies of a command once.
 func isOnce(session string, o api.Once) bool { return session != "" && o.Seq != 0 }
 
-// pollTime returns how long a node may hold back its answer to an acquire.
-func pollTime(wait api.Duration, poll *api.Duration) time.Duration {
-	if poll == nil {
-		return min(time.Duration(wait), api.DefaultPoll)
+// pollOf returns the poll to send with an acquire, and how long a node may then hold back its response. Without a
+// poll, the client would not notice a node that hangs during a long wait.
+func pollOf(wait api.Duration, poll *api.Duration) (*api.Duration, time.Duration) {
+	if wait == 0 {
+		return poll, 0
 	}
-	return time.Duration(min(wait, *poll))
+	poll = cmp.Or(poll, new(api.Duration(api.DefaultPoll)))
+	return poll, time.Duration(min(wait, *poll))
 }
 
 func sessionPath(id string) string { return "/v1/sessions/" + url.PathEscape(id) }
 
 // KeyAcquire acquires a key. If the request waits, KeyAcquire returns when it is decided.
 func (c *Client) KeyAcquire(ctx context.Context, r api.KeyAcquire) (*api.KeyAcquired, error) {
+	var delay time.Duration
+	r.Poll, delay = pollOf(r.Wait, r.Poll)
 	return changeRun(ctx, c, r.RunID, among(keyName(r.RunID, r.Key)), nil, func() (*api.KeyAcquired, error) {
-		return post[api.KeyAcquired](ctx, c, "/v1/keys/acquire", r, true, pollTime(r.Wait, r.Poll))
+		return post[api.KeyAcquired](ctx, c, "/v1/keys/acquire", r, true, delay)
 	})
 }
 
-// KeyRelease releases a key.
+// KeyRelease releases a key. Set r.Success to record a success (rule 29).
 func (c *Client) KeyRelease(ctx context.Context, r api.KeyRelease) (*api.KeyReleased, error) {
 	takes := func(held api.NamedHold) bool { return isNamed(held, r.Key, "", r.Token) }
 	return changeRun(ctx, c, r.RunID, among(keyName(r.RunID, r.Key)), takes, func() (*api.KeyReleased, error) {
@@ -213,20 +217,22 @@ func (c *Client) KeyList(ctx context.Context, p Page, opts ...ReadOption) (*api.
 }
 
 // LockAcquire acquires references. If the request waits, LockAcquire returns when it is
-// decided. Without Session and TTL the hold is persistent: it outlives this process, until it is
-// released or r.HoldFor is over.
+// decided. r must name a lifetime: Session or TTL for a lease, or else Persistent or HoldFor for a hold that
+// outlives this process.
 func (c *Client) LockAcquire(ctx context.Context, r api.LockAcquire) (*api.LockAcquired, error) {
 	names := []holdName{refName(r.RunID, r.Ref)}
 	for _, want := range r.Refs {
 		names = append(names, refName(r.RunID, want.Ref))
 	}
+	var delay time.Duration
+	r.Poll, delay = pollOf(r.Wait, r.Poll)
 	concerns := func(n holdName) bool { return r.Where != nil || among(names...)(n) }
 	return changeRun(ctx, c, r.RunID, concerns, nil, func() (*api.LockAcquired, error) {
-		return post[api.LockAcquired](ctx, c, "/v1/locks/acquire", r, true, pollTime(r.Wait, r.Poll))
+		return post[api.LockAcquired](ctx, c, "/v1/locks/acquire", r, true, delay)
 	})
 }
 
-// LockRelease releases references, all or none.
+// LockRelease releases references, all or none. Set r.Success to record a success (rule 29).
 func (c *Client) LockRelease(ctx context.Context, r api.LockRelease) (*api.LockReleased, error) {
 	send := func() (*api.LockReleased, error) {
 		return post[api.LockReleased](ctx, c, "/v1/locks/release", r, isOnce(r.Session, r.Once), 0)
@@ -318,7 +324,7 @@ func (c *Client) LossList(ctx context.Context, search string, p Page, opts ...Re
 	}, "search", search)
 }
 
-// Check reports whether a token belongs to a present hold.
+// Check fails with ErrNotHeld unless a token belongs to a present hold. A node of 0.9.0 reports that in Valid instead.
 func (c *Client) Check(ctx context.Context, r api.Check) (*api.Checked, error) {
 	check, err := newPost("/v1/check", r)
 	if err != nil {

@@ -56,11 +56,11 @@ func acquireFlags() []acquireFlag {
 			Usage: "let the cluster give the lock away `DURATION` after it last heard from lockctl"}},
 		{inKey | inLock, &cli.DurationFlag{Name: "ttl",
 			Usage: "open a session for it, which ends `DURATION` after the last keepalive"}},
+		{inKey | inLock, &cli.BoolFlag{Name: "persistent",
+			Usage: "hold it until it is released or broken, even if your script crashes"}},
 		{inRun, &cli.DurationFlag{Name: "wait", Aliases: w, Usage: "wait at most `DURATION`",
 			DefaultText: "as long as it takes, once a leader has answered"}},
-		{inHold, &cli.DurationFlag{Name: "wait", Aliases: w, Usage: "wait at most `DURATION`"}},
-		{inKey | inLock, &cli.DurationFlag{Name: "wait", Aliases: w,
-			Usage: "wait at most `DURATION`; needs --session or --ttl"}},
+		{inHold | inKey | inLock, &cli.DurationFlag{Name: "wait", Aliases: w, Usage: "wait at most `DURATION`"}},
 		{inRun, &cli.BoolFlag{Name: "latest",
 			Usage: "stop waiting when a newer --latest job of the same user asks for the lock"}},
 		{inRun | inLock, &cli.StringFlag{Name: "build-number",
@@ -118,12 +118,14 @@ func keyRequest(c *cli.Context, name string) api.KeyAcquire {
 		Key:     name,
 		RunID:   c.String("run-id"),
 		Session: c.String("session"),
-		TTL:     api.Duration(c.Duration("ttl")),
+		TTL:     ttlOf(c),
 		Wait:    api.Duration(c.Duration("wait")),
 		MinHold: api.Duration(c.Duration("min-hold")),
 		Reason:  reasonOf(c),
 		Limit:   limitOf(c),
 		First:   c.Bool("first"),
+
+		Persistent: isPersistent(c),
 	}
 }
 
@@ -133,16 +135,30 @@ func lockRequest(c *cli.Context, refs []string) api.LockAcquire {
 		Refs:    locks.Wants(refs, wantedStrength(c)),
 		RunID:   c.String("run-id"),
 		Session: c.String("session"),
-		TTL:     api.Duration(c.Duration("ttl")),
+		TTL:     ttlOf(c),
 		Wait:    api.Duration(c.Duration("wait")),
 		MinHold: api.Duration(c.Duration("min-hold")),
 		Reason:  reasonOf(c),
 		Limit:   limitOf(c),
 
+		Persistent: isPersistent(c),
 		Attributes: attributesOf(c),
 		Extend:     c.Bool("extend"),
 		Where:      whereOf(c),
 	}
+}
+
+// waitingTTL is how long a request for a persistent hold outlives lockctl.
+const waitingTTL = 30 * time.Second
+
+func isPersistent(c *cli.Context) bool { return c.Bool("persistent") || c.Command.Name == "hold" }
+
+// ttlOf returns the TTL of the session that the acquire opens, or zero.
+func ttlOf(c *cli.Context) api.Duration {
+	if isPersistent(c) && c.Duration("wait") > 0 {
+		return api.Duration(waitingTTL)
+	}
+	return api.Duration(c.Duration("ttl"))
 }
 
 // attributesOf returns the attributes that the flags ask for.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -43,9 +42,6 @@ with --run-id "$LOCKD_RUN_ID" makes the job's own lock stay when the job ends.
 		Action:       a.request(1, api.MaxRefs, a.hold),
 	}
 }
-
-// waitingTTL is how long the request of a "hold --wait" outlives lockctl.
-const waitingTTL = 30 * time.Second
 
 func (a *app) hold(ctx context.Context, r *request) error {
 	if reasonOf(r.Context) == "" && !r.Bool("extend") {
@@ -137,7 +133,6 @@ func (a *app) acquirePersistent(ctx context.Context, r *request, ask api.LockAcq
 ) (*api.LockAcquired, error) {
 	stopNotices := func() {}
 	if ask.Wait > 0 {
-		ask.TTL, ask.Persistent = api.Duration(waitingTTL), true
 		stopNotices = why.Notify(ctx, a.out.Say, func(ctx context.Context) (text, situation string) {
 			return why.HoldNotice(ctx, r.cluster, ask.RunID)
 		})
@@ -214,7 +209,7 @@ func (a *app) settleEarlierHold(ctx context.Context, r *request, ask api.LockAcq
 }
 
 func (a *app) outlastJob(ctx context.Context, r *request, ask api.LockAcquire) (*api.LockAcquired, error) {
-	ask.Extend, ask.Wait = true, 0
+	ask.Extend, ask.Wait, ask.TTL = true, 0, 0
 	got, err := r.cluster.LockAcquire(ctx, ask)
 	if err != nil {
 		return nil, err

@@ -27,7 +27,8 @@ func (a *app) keepaliveCommand() *cli.Command {
 		Description: `lockctl renews the session (LOCKD_SESSION, see "lockctl lock acquire --export") as long as
 a process runs: your shell, or the one that --pid names. Then it closes the session, which
 releases all locks that the script still holds, however the script ended. With --background it
-returns as soon as the first renewal has succeeded, with exit code 1 if the session has ended.
+returns as soon as the first renewal has succeeded, with exit code 1 if the session has ended
+or has lost a lock.
 
 If the session is lost, lockctl says so on stderr, but the script continues. "lockctl run" stops
 the command instead.
@@ -72,6 +73,9 @@ func (a *app) keepalive(c *cli.Context, args []string) error {
 	keeper := &run.Keeper{Cluster: cluster, Out: a.out, Env: a.env, Session: session, Owner: owner}
 	if c.Bool("continued") && errors.Is(err, client.ErrSessionNotFound) {
 		return keeper.ExplainEnd(ctx) // a short script may have released its last lock
+	}
+	if errors.Is(err, client.ErrNotHeld) || err == nil && kept.Lost > 0 {
+		return exit.With(exit.Refused, advice.LostLock(session))
 	}
 	if err != nil {
 		return advice.Refusal(a.out, err)

@@ -19,9 +19,9 @@ import (
 func (a *app) keyAcquire() *cli.Command {
 	return &cli.Command{
 		Name: "acquire", Usage: "take a key, or one of its slots", ArgsUsage: "KEY",
-		Description: `Without --session and --ttl you hold it until you release it or somebody breaks it.
+		Description: `Name the lifetime of the lock with --ttl, --session or --persistent.
 
-  lockctl key acquire deploy --run-id "$BUILD_ID"
+  lockctl key acquire deploy --run-id "$BUILD_ID" --ttl 1h
   lockctl key acquire licences --limit 5 --run-id "$BUILD_ID" --ttl 1m --wait 10m`,
 		Flags:        flagsOf(inKey, ""),
 		BashComplete: a.complete(completeNames(locks.Key)),
@@ -30,7 +30,7 @@ func (a *app) keyAcquire() *cli.Command {
 			if run == "" {
 				return needsRun(r.Context)
 			}
-			if err := a.checkAcquire(r.Context, r.args); err != nil {
+			if err := checkAcquire(r.Context, r.args); err != nil {
 				return fmt.Errorf("%s: %w", r.Command.HelpName, err)
 			}
 			defer a.hintKinds(ctx, r, locks.Key)()
@@ -142,16 +142,16 @@ func (a *app) notifyAtTerminal(ctx context.Context, r *request, run string) (sto
 	})
 }
 
-// checkAcquire is checkAcquireFlags, and also checks that a request which may wait has a session, so that its
-// place in the queue ends with its client.
-func (a *app) checkAcquire(c *cli.Context, names []string) error {
+// checkAcquire is checkAcquireFlags, and also checks that the flags name exactly one lifetime.
+func checkAcquire(c *cli.Context, names []string) error {
 	switch {
 	case c.IsSet("session") && c.IsSet("ttl"):
 		return exit.Usagef("choose --session or --ttl, not both")
-	case c.Duration("wait") > 0 && !c.IsSet("session") && c.Duration("ttl") == 0:
-		return exit.Usagef("--wait needs --ttl or --session")
-	case c.IsSet("ttl") && c.Duration("ttl") == 0:
-		a.out.Say("warning: --ttl 0 opens no session, so the lock stays until it is released or broken")
+	case c.Bool("persistent") && (c.IsSet("session") || c.IsSet("ttl")):
+		return exit.Usagef("a --persistent lock has no lease: leave out --session and --ttl, or --persistent")
+	case !c.Bool("persistent") && c.String("session") == "" && c.Duration("ttl") == 0:
+		return exit.Usagef("how long may the lock outlive your script? Add --ttl DURATION or the --session that you " +
+			"renew, or --persistent to hold it until it is released")
 	}
 	return checkAcquireFlags(c, names)
 }

@@ -25,8 +25,7 @@ import (
 func (a *app) lockAcquire() *cli.Command {
 	return &cli.Command{
 		Name: "acquire", Usage: "lock references, all of them or none", ArgsUsage: "REF...",
-		Description: `Without --session and --ttl you hold them until you release them or somebody breaks
-them.
+		Description: `Name the lifetime of the locks with --ttl, --session or --persistent.
 
 With --export lockctl prints commands for a shell to evaluate. They set LOCKD_REF,
 LOCKD_RUN_ID, LOCKD_SESSION and LOCKD_FENCE (the token), which "lockctl keepalive" and
@@ -37,8 +36,8 @@ command fails with lockctl's exit code.
 With --any N lockctl locks N of the references, and prints only those.
 
   eval "$(lockctl lock acquire prod/db --ttl 10m --wait 1h --export)" || exit
-  lockctl lock acquire prod/db prod/api --run-id "$BUILD_ID"
-  lockctl lock acquire prod --tree --run-id disks --reason "moving disks"`,
+  lockctl lock acquire prod/db prod/api --run-id "$BUILD_ID" --ttl 1h
+  lockctl lock acquire prod --tree --run-id disks --persistent --reason "moving disks"`,
 		Flags: flagsOf(inLock, "",
 			&cli.BoolFlag{Name: "export", Usage: "print commands that make a shell remember the locks"}),
 		BashComplete: a.complete(completeNames(locks.Reference)),
@@ -54,7 +53,7 @@ func (a *app) acquireLocks(ctx context.Context, r *request) error {
 	if ask.RunID == "" {
 		ask.RunID = newRun()
 	}
-	if err := a.checkAcquire(r.Context, r.args); err != nil {
+	if err := checkAcquire(r.Context, r.args); err != nil {
 		return fmt.Errorf("%s: %w", r.Command.HelpName, err)
 	}
 	defer a.hintKinds(ctx, r, locks.Reference)()

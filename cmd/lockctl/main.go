@@ -13,6 +13,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"lockd/api"
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/cmdline"
@@ -165,7 +166,8 @@ func (a *app) connect(c *cli.Context, change func(*client.Config)) (*client.Clie
 func configFromFlags(c *cli.Context) client.Config {
 	config := client.ConfigFromEnv()
 	config.Logger = slog.New(slog.DiscardHandler)
-	config.PlainHTTP = true // a WebSocket does not pay for a few requests
+	config.Name = api.AgentLockctl // whatever the program's file is called
+	config.PlainHTTP = true        // a WebSocket does not pay for a few requests
 	config.Addrs = client.SplitAddrs(cmp.Or(c.String("addr"), os.Getenv("LOCKD_ADDR")))
 	for flag, field := range map[string]*string{
 		"credentials": &config.Credentials, "token-file": &config.TokenFile, "cacert": &config.CACert,

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -8,6 +9,7 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
 )
 
@@ -36,7 +38,7 @@ func (a *app) sessionOpen() *cli.Command {
 
 func (a *app) sessionKeepalive() *cli.Command {
 	return &cli.Command{
-		Name: "keepalive", Usage: "renew sessions once; exit code 1 if one has ended", ArgsUsage: "ID...",
+		Name: "keepalive", Usage: "renew sessions once; exit code 1 if one has ended or lost a lock", ArgsUsage: "ID...",
 		Description:  `  lockctl session keepalive "$SESSION" || exit`,
 		BashComplete: a.complete(completeSessions),
 		Action: a.request(1, api.MaxKeepalives, func(ctx context.Context, r *request) error {
@@ -44,12 +46,23 @@ func (a *app) sessionKeepalive() *cli.Command {
 			if err != nil {
 				return err
 			}
-			if err := a.out.Print(got, sessionsKeptTable(got)); err != nil || len(got.Gone) == 0 {
-				return err
-			}
-			return exit.With(exit.Refused, fmt.Errorf("%d of %d sessions have ended, with all their locks", len(got.Gone), len(r.args)))
+			return cmp.Or(a.out.Print(got, sessionsKeptTable(got)), lossOf(got))
 		}),
 	}
+}
+
+// lossOf returns an error if one of the renewed sessions has ended or has lost a lock.
+func lossOf(got *api.KeptAlive) error {
+	if gone := len(got.Gone); gone > 0 {
+		return exit.With(exit.Refused,
+			fmt.Errorf("%d of %d sessions have ended, with all their locks", gone, gone+len(got.Alive)))
+	}
+	for _, session := range got.Alive {
+		if session.Lost > 0 {
+			return exit.With(exit.Refused, advice.LostLock(session.ID))
+		}
+	}
+	return nil
 }
 
 func (a *app) sessionClose() *cli.Command {

@@ -1,11 +1,10 @@
 package httpapi
 
 import (
-	"cmp"
+	"crypto/rand"
 	"fmt"
 	"strings"
 	"time"
-	"unicode"
 
 	"lockd/api"
 	"lockd/gate"
@@ -25,9 +24,9 @@ type acquireFields struct {
 
 // acquire completes op, which has its names already.
 func (r *request) acquire(kind gate.Kind, op *gate.Acquire, f acquireFields) operation.Operation {
-	r.checkRun(f.run)
+	op.Run = r.acquiringRun(f)
 	r.checkText("reason", f.reason, gate.MaxReasonBytes)
-	op.Run, op.Reason, op.Persistent = f.run, f.reason, f.persistent
+	op.Reason, op.Persistent = f.reason, f.persistent
 	r.checkText("outer_run_id", f.outer, gate.MaxRunBytes)
 	op.Outer = f.outer
 	op.TTL, op.Wait = time.Duration(f.ttl), time.Duration(f.wait)
@@ -39,27 +38,12 @@ func (r *request) acquire(kind gate.Kind, op *gate.Acquire, f acquireFields) ope
 	if op.Reason == "" && (op.First || op.Through != "") {
 		r.refuseField("reason", "is missing; with first or through, say why, for the waiting jobs")
 	}
-	poll := api.DefaultPoll
+	poll := op.Wait + waitGrace
 	if f.poll != nil {
 		poll = time.Duration(*f.poll)
 		checkRange(r, "poll", poll, 0, api.MaxPoll)
 	}
-	switch {
-	case op.Latest && (op.Wait == 0 || f.session == "" || f.once.Seq == 0):
-		r.refuseField("latest",
-			"needs wait, session and seq, so that a repeat cannot come back as the newest; send all three")
-	case op.UntilSuccess && op.MinHold == 0:
-		r.refuseField("until_success", "needs min_hold; send the time for which a success blocks the name")
-	case op.UntilSuccess && (f.persistent || op.TTL == 0 && f.session == ""):
-		r.refuseField("until_success", "is not for persistent holds, which are never a success; send session or ttl")
-	case op.TTL != 0 && f.session != "":
-		r.refuseField("ttl",
-			"cannot be combined with session; send ttl to open a session for this lock alone, or the id of a session")
-	case op.TTL != 0 && f.once.Seq != 0:
-		r.refuseField("ttl", "cannot be combined with seq; open a session with POST /v1/sessions and send its id")
-	case op.Wait > 0 && op.TTL == 0 && f.session == "":
-		r.refuseField("wait", "needs session or ttl, so that the request ends with its client; send one of them")
-	}
+	r.checkLifetime(op, f)
 	if f.open != nil {
 		if op.Open = r.sessionOpen("open.", f.open); f.once.Seq == 0 {
 			r.refuseField("open", "needs session and seq; reserve a session with POST /v1/sessions, and send its id")
@@ -75,8 +59,48 @@ func (r *request) acquire(kind gate.Kind, op *gate.Acquire, f acquireFields) ope
 		r.who.UseSessionBriefly(op.TTL, min(op.Wait, poll)) // never refused: it may be the next poll of a waiter
 	}
 	done := r.command(kind, op, f.session, f.once)
-	done.Poll = poll
+	done.Poll, done.Polls = poll, f.poll != nil
+	done.HasNewRun = f.run == ""
 	return done
+}
+
+// acquiringRun returns the run id of an acquire. It makes one if the caller never needs it before the response.
+func (r *request) acquiringRun(f acquireFields) string {
+	switch {
+	case f.run != "" || r.has("run_id"):
+		r.checkRun(f.run)
+	case f.persistent || f.ttl == 0:
+		r.refuseField("run_id", "is missing; only a lock that expires with its ttl needs none, so send ttl or run_id")
+	case f.poll != nil:
+		r.refuseField("run_id", "is missing; with poll, send a new one such as a UUID, and the same in each repeat")
+	default:
+		return "run-" + strings.ToLower(rand.Text())
+	}
+	return f.run
+}
+
+// checkLifetime refuses an acquire that does not say when its holds end, or whose other fields need another lifetime.
+func (r *request) checkLifetime(op *gate.Acquire, f acquireFields) {
+	hasLease := op.TTL != 0 || f.session != ""
+	switch {
+	case op.Latest && (op.Wait == 0 || f.session == "" || f.once.Seq == 0):
+		r.refuseField("latest",
+			"needs wait, session and seq, so that a repeat cannot come back as the newest; send all three")
+	case op.UntilSuccess && op.MinHold == 0:
+		r.refuseField("until_success", "needs min_hold; send the time for which a success blocks the name")
+	case op.UntilSuccess && (f.persistent || !hasLease):
+		r.refuseField("until_success", "is not for persistent holds, which are never a success; send session or ttl")
+	case op.TTL != 0 && f.session != "":
+		r.refuseField("ttl",
+			"cannot be combined with session; send ttl to open a session for this lock alone, or the id of a session")
+	case op.TTL != 0 && f.once.Seq != 0:
+		r.refuseField("ttl", "cannot be combined with seq; open a session with POST /v1/sessions and send its id")
+	case op.Wait > 0 && !hasLease:
+		r.refuseField("wait", "needs session or ttl, so that the request ends with its client; send one of them")
+	case !hasLease && !f.persistent && op.HoldFor == 0 && !op.Extend && !r.has("session"):
+		r.refuseField("ttl", `is missing; send a ttl such as "1m" and renew it, or "persistent": true for a lock that `+
+			"outlives a crash. If lockctl has sent this, upgrade it: since 0.10.0, an acquire must name its lifetime")
+	}
 }
 
 // setAttributes checks and converts the attributes of an acquire of references. op has its names and limit.
@@ -129,35 +153,4 @@ func (r *request) setThrough(op *gate.Acquire, b *api.LockAcquire) {
 	if len(op.AlsoThrough) > gate.MaxThroughBytes {
 		r.refuseField("also_through", fmt.Sprintf("has more than %d bytes; send fewer references", gate.MaxThroughBytes))
 	}
-}
-
-// storableFailure makes one short line of a text such as an exception's. A refusal would leave the lock held.
-func storableFailure(text string) string {
-	if strings.ContainsFunc(text, unicode.IsControl) {
-		text = cmp.Or(strings.Join(strings.FieldsFunc(text, unicode.IsControl), " "), "failed")
-	}
-	if len(text) > gate.MaxFailureBytes {
-		const more = "..."
-		return strings.ToValidUTF8(text[:gate.MaxFailureBytes-len(more)], "") + more
-	}
-	return text
-}
-
-// release completes a release that has its names already.
-func (r *request) release(kind gate.Kind, op *gate.Release, f api.Failed, closes bool, session string,
-	once *api.Once,
-) operation.Operation {
-	switch {
-	case f.Failure == "" && r.has("failure"):
-		r.refuseField("failure", "is empty; send any text if the work has failed, and leave it out after a success")
-	case f.Failure == "" && f.NoKeep:
-		r.refuseField("no_keep", "needs failure; a release without one keeps nothing")
-	case f.Failure != "" && op.Withdraw:
-		r.refuseField("failure", "cannot be combined with withdraw, which ends no hold; send one of the two")
-	case closes && session == "":
-		r.refuseField("close", "needs session; send the id of the session to be closed")
-	}
-	op.Failure, op.NoKeep, op.Close = storableFailure(f.Failure), f.NoKeep, closes
-	op.Unfinished = f.Unfinished
-	return r.command(kind, op, session, once)
 }

@@ -28,10 +28,10 @@ func releaseKey(r *request) operation.Operation {
 	var b api.KeyRelease
 	r.read(&b)
 	name := r.key("key", b.Key)
-	r.checkRun(b.RunID)
+	r.checkReleasingRun(b.RunID)
 	checkRange(r, "token", b.Token, 1, gate.MaxToken-1)
 	op := &gate.Release{Run: b.RunID, Gives: []gate.Give{{Name: name, Token: b.Token}}}
-	return r.release(gate.Key, op, b.Failed, b.Close, b.Session, &b.Once)
+	return r.release(gate.Key, op, releaseFields{b.Failed, b.Success, b.Close, b.Session, &b.Once})
 }
 
 func breakKey(r *request) operation.Operation {

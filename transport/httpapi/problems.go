@@ -1,6 +1,8 @@
 package httpapi
 
 import (
+	"net/http"
+	"slices"
 	"strings"
 
 	"lockd/api"
@@ -11,7 +13,12 @@ func unknownPath(path string) *api.Problem {
 }
 
 func wrongMethod(path string, allowed []string) *api.Problem {
-	return api.NewProblem(api.CodeMethodNotAllowed, "the path "+path+" takes "+strings.Join(allowed, ", "))
+	p := api.NewProblem(api.CodeMethodNotAllowed, "the path "+path+" takes "+strings.Join(allowed, ", "))
+	if slices.Equal(allowed, []string{http.MethodPost}) {
+		p.Detail += "; nothing was done. If a redirect has changed the method, use the final URL. " +
+			"To read a name, use ?ref= or ?key="
+	}
+	return p
 }
 
 func eventsGone() *api.Problem {

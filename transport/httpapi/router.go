@@ -77,6 +77,12 @@ func (r *router) find(method, path string) (found *route, arg string, allowed []
 			allowed = append(allowed, alias)
 		}
 	}
+	if r.isCommand(path) {
+		if allowed == nil && method != http.MethodPost { // with a final slash
+			allowed = []string{http.MethodPost}
+		}
+		return nil, "", allowed
+	}
 	for _, route := range r.patterns {
 		taken, pattern := route.split()
 		arg, matches := match(pattern, path)
@@ -95,9 +101,11 @@ func (r *router) find(method, path string) (found *route, arg string, allowed []
 	return nil, "", slices.Compact(allowed)
 }
 
-// hidesCommand reports whether found reads a name, although a POST to the same path is a command.
-func (r *router) hidesCommand(found *route, path string) bool {
-	return strings.HasSuffix(found.pattern, "...}") && len(r.fixed[strings.TrimRight(path, "/")]) > 0
+// isCommand reports whether path takes only POST. No wildcard matches it, even with a final slash, so that a command
+// which a redirect has turned into a GET does not read a name such as "acquire".
+func (r *router) isCommand(path string) bool {
+	routes := r.fixed[strings.TrimRight(path, "/")]
+	return len(routes) == 1 && strings.HasPrefix(routes[0].pattern, http.MethodPost)
 }
 
 // takes reports whether a route for the method taken accepts a request with this method.

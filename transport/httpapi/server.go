@@ -14,10 +14,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"lockd/api"
-	"lockd/cluster"
 	"lockd/transport/httpapi/internal/admission"
 	"lockd/transport/httpapi/internal/operation"
-	"lockd/transport/httpapi/internal/problem"
 	"lockd/transport/httpapi/internal/readmodel"
 	"lockd/transport/httpapi/internal/stream"
 )
@@ -77,7 +75,7 @@ func New(config Config) (*Server, error) {
 	return s, nil
 }
 
-// Drain prepares the server for http.Server.Shutdown. Waiting requests answer 202 at
+// Drain prepares the server for http.Server.Shutdown. Calls that wait for a lock return at
 // once, and event streams and streams of requests end. Other requests are served as
 // before. Drain may be called more than once.
 func (s *Server) Drain() { s.drain() }
@@ -166,9 +164,6 @@ func (s *Server) dispatch(x *exchange) *api.Problem {
 		if p := s.checkContested(x); p != nil {
 			return p
 		}
-		if s.router.hidesCommand(route, r.URL.EscapedPath()) {
-			return s.serveMistakenRead(x, route, arg)
-		}
 		return s.serve(x, route, arg)
 	case len(allowed) > 0:
 		w.Header().Set("Allow", strings.Join(allowed, ", "))
@@ -228,9 +223,7 @@ func (s *Server) limitOf(route *route) *admission.Limit {
 	return s.limits.Requests
 }
 
-// command carries out a command. It answers at once, unless the request is queued: then
-// when the request ends, or with 202 when poll is over. The request stays queued even if
-// the connection breaks (rule 9).
+// command carries out a command. It responds at once, unless the request is queued.
 func (s *Server) command(x *exchange, op *operation.Operation) *api.Problem {
 	permit, p := s.limits.Renewals.Acquire(x.r.Context(), &x.who, op.Renewals())
 	if p != nil {
@@ -248,52 +241,7 @@ func (s *Server) command(x *exchange, op *operation.Operation) *api.Problem {
 	if x.r.ProtoMajor == 1 {
 		x.releasePermit() // the limit of connections bounds these waits, which must not crowd out releases
 	}
-	if last := s.await(x, reply, op.Poll-time.Since(x.begun)); last != nil {
-		if receipt := op.Receipt(last.Result); receipt != nil {
-			// If this fails, the run's next acquire is told of the removal once more.
-			_, _ = s.executor.Do(x.r.Context(), &operation.Operation{Client: op.Client, Command: receipt})
-		}
-		return x.send(s.executor.Result(op, s.executor.WithPresentPlace(last)))
-	}
-	return nil
-}
-
-// await waits for the end of a queued request. It returns reply if the request is still queued
-// when poll is over, and nil if the client is gone. A client that has closed only its own
-// direction of an HTTP/1 connection counts as gone, because the server cannot tell it from one
-// that has closed both. If the caller's API token is revoked, await refuses the call and returns nil:
-// the request may go on with the newer token of a repeat (rule 16).
-func (s *Server) await(x *exchange, reply *cluster.Reply, poll time.Duration) *cluster.Reply {
-	s.metrics.waiting.Inc()
-	defer s.metrics.waiting.Dec()
-	x.limitWrite(poll + writeTimeout) // HTTP/2 ends a request at its deadline, written to or not
-	defer x.limitWrite(writeTimeout)
-	pollOver, check := time.After(poll), time.Tick(checkInterval)
-	for {
-		usersChanged := s.config.Node.UsersChanged()
-		if p := problem.CheckCaller(s.config.Node.Users(), x.who.Caller); p != nil && len(reply.Late) == 0 {
-			x.refuse(p)
-			return nil
-		}
-		select {
-		case <-usersChanged:
-		case late := <-reply.Late:
-			if late.Err != nil {
-				return reply
-			}
-			return &late
-		case <-pollOver:
-			return reply
-		case <-s.draining.Done():
-			return reply
-		case <-x.r.Context().Done():
-			return nil
-		case <-check:
-			if !admission.WouldNoticeClose(x.r) {
-				return reply // a live client asks again
-			}
-		}
-	}
+	return s.answerQueued(x, op, reply)
 }
 
 // finish counts the request. If the handler has sent no answer, finish cuts the connection:

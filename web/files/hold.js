@@ -98,7 +98,7 @@ export function askToRelease(name, hold) {
     facts: h("dl", {}, holdInBrief(hold)),
     confirm: "Release", gone: "This hold has already ended.",
     async act() {
-      await send("POST", `${pathOf(name)}/release`, { ...name, run_id: hold.run_id, token: hold.token });
+      await send("POST", `${pathOf(name)}/release`, { ...name, run_id: hold.run_id, token: hold.token, success: true });
       return `${nameText(name)} was released.`;
     },
   });

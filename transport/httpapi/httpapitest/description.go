@@ -56,6 +56,7 @@ func (c *Checker) read(description []byte) error {
 	if err := yaml.Unmarshal(description, &document); err != nil {
 		return err
 	}
+	closeObjects(document)
 	text, err := json.Marshal(document)
 	if err != nil {
 		return err

@@ -1,7 +1,7 @@
 // Package httpapitest checks requests and their answers against openapi.yaml, for tests
 // that use the HTTP API.
 //
-// Every object in openapi.yaml is closed. So the check fails if an answer has an unknown
+// The check closes every object in openapi.yaml. So it fails if an answer has an unknown
 // field, lacks a required field or header, or has a status that is not listed. Then either
 // the server or the description is wrong.
 package httpapitest

@@ -103,3 +103,39 @@ func TestNoSchemaWithPropertiesHasOneOf(t *testing.T) {
 		}
 	}
 }
+
+// A client that validates responses must survive a later release's new field.
+func TestNoSchemaOfAResponseIsClosed(t *testing.T) {
+	var document object
+	if err := yaml.Unmarshal(api.OpenAPI(), &document); err != nil {
+		t.Fatal(err)
+	}
+	seen := make(map[string]bool)
+	var walk func(place string, value any)
+	walk = func(place string, value any) {
+		switch value := value.(type) {
+		case []any:
+			for _, element := range value {
+				walk(place, element)
+			}
+		case object:
+			if value["additionalProperties"] == false || value["unevaluatedProperties"] == false {
+				t.Errorf("%s is closed", place)
+			}
+			if ref, ok := value["$ref"].(string); ok && !seen[ref] {
+				seen[ref] = true
+				walk(ref, document["components"].(object)[path.Base(path.Dir(ref))].(object)[path.Base(ref)])
+			}
+			for name, member := range value {
+				if name != "requestBody" {
+					walk(place+"/"+name, member)
+				}
+			}
+		}
+	}
+	walk("#/paths", document["paths"])
+	walk("#", object{"$ref": "#/components/schemas/StreamMessage"})
+	if !seen["#/components/schemas/LockGrant"] {
+		t.Errorf("found only these parts: %v", seen)
+	}
+}

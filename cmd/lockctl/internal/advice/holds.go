@@ -59,9 +59,17 @@ func SayPrevious(out *render.Printer, name string, g api.Grant) {
 		out.Say("an earlier holder of %s, run %s, did not release it (%s): check what it left behind",
 			render.Name(name), p.RunID, p.End)
 	}
-	if p := g.PreviousFailure; p != nil {
+	p := g.PreviousFailure
+	repeatsPrevious := p != nil && g.Previous != nil && p.Failure == string(g.Previous.End)
+	if p != nil && !repeatsPrevious {
 		out.Say("an earlier holder of %s, run %s, failed: %s", render.Name(name), p.RunID, render.Printable(p.Failure))
 	}
+}
+
+// LostLock is the error of a session that is alive, but no longer has all its locks.
+func LostLock(session string) error {
+	return fmt.Errorf("session %s has lost a lock: it was broken, or taken over. "+
+		"\"lockctl losses\" shows who broke a lock, and why", session)
 }
 
 // WhyTaken says who has broken one of the holds with tokens on names, and why.

@@ -31,9 +31,10 @@ type Keeper struct {
 }
 
 // Keep renews the session until its owner has ended, and closes it then. first is the answer to a keepalive
-// that was sent at sent.
+// that was sent at sent. After the loss of one lock, Keep still renews the others, and fails at the end.
 func (k *Keeper) Keep(ctx context.Context, first *api.SessionKept, sent time.Time) error {
-	ttl, lost, isOverdue := time.Duration(first.TTLMS)*time.Millisecond, first.Lost, false
+	ttl, isOverdue := time.Duration(first.TTLMS)*time.Millisecond, false
+	var lost uint64
 	pause, timeout := min(joblease.RenewEvery(ttl), maxKeepalivePause), min(ttl/3, maxKeepalivePause)
 	look := time.NewTicker(min(pause/4, time.Second))
 	defer look.Stop()
@@ -43,6 +44,9 @@ func (k *Keeper) Keep(ctx context.Context, first *api.SessionKept, sent time.Tim
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case err := <-closed:
+			if err == nil && lost > 0 {
+				return exit.With(exit.Lost, fmt.Errorf("session %s had lost a lock before it was closed", k.Session))
+			}
 			return err
 		case <-look.C:
 		}
@@ -56,15 +60,14 @@ func (k *Keeper) Keep(ctx context.Context, first *api.SessionKept, sent time.Tim
 			continue
 		}
 		attempt, cancel := context.WithTimeout(joblease.Mark(ctx), max(timeout, time.Second))
-		kept, err := k.Cluster.SessionKeepalive(attempt, k.Session)
+		lostNow, err := k.renew(attempt)
 		cancel()
 		switch isLate := elapsed(sent, time.Now()) >= ttl; {
 		case err == nil:
-			if kept.Lost > lost {
-				k.Out.Say("session %s has lost a lock: it was broken, or taken over. "+
-					"\"lockctl losses\" shows who broke a lock, and why", k.Session)
+			if lostNow > lost {
+				k.Out.Say("%v", advice.LostLock(k.Session))
 			}
-			sent, lost, isOverdue = now, kept.Lost, false
+			sent, lost, isOverdue = now, lostNow, false
 		case closed != nil: // its outcome counts
 		case errors.Is(err, client.ErrSessionNotFound) && !isLate:
 			return k.ExplainEnd(ctx)
@@ -76,6 +79,18 @@ func (k *Keeper) Keep(ctx context.Context, first *api.SessionKept, sent time.Tim
 			isOverdue = true
 		}
 	}
+}
+
+// renew returns how many locks the session has lost. It is renewed even if the cluster reports that as a refusal.
+func (k *Keeper) renew(ctx context.Context) (lost uint64, err error) {
+	kept, err := k.Cluster.SessionKeepalive(ctx, k.Session)
+	if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Problem.Lost > 0 {
+		return refusal.Problem.Lost, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	return kept.Lost, nil
 }
 
 // ExplainEnd returns nil if a session that cannot have expired yet has ended with the release of its last lock.

@@ -2,6 +2,7 @@ package operation
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 
 	"lockd/api"
@@ -46,15 +47,7 @@ func (e *Executor) keepAlive(ctx context.Context, who *admission.Client, k *Keep
 		}
 	}
 	if k.Single {
-		if l := leases[0]; l.Alive {
-			return Response{Status: http.StatusOK, Body: api.SessionKept{
-				ID: l.ID.String(), TTLMS: l.TTL.Milliseconds(), ExpiresInMS: l.Left.Milliseconds(), Lost: l.Lost,
-			}}, leases
-		}
-		if leases[0].Refusal == gate.Forbidden {
-			return Refusal(problem.ForeignSession(who.User)), leases
-		}
-		return Refusal(problem.NoSession()), leases
+		return e.keptOne(who, leases[0]), leases
 	}
 	kept := api.KeptAlive{Gone: k.Unknown}
 	for _, l := range leases {
@@ -67,6 +60,36 @@ func (e *Executor) keepAlive(ctx context.Context, who *admission.Client, k *Keep
 		}
 	}
 	return Response{Status: http.StatusOK, Body: kept}, leases
+}
+
+// keptOne returns the response to the keepalive of one session. A private session is the lease of one acquire, whose
+// work must stop if any of its locks is lost. The others are renewed all the same, until the caller releases them.
+func (e *Executor) keptOne(who *admission.Client, l cluster.Lease) Response {
+	switch {
+	case l.Refusal == gate.Forbidden:
+		return Refusal(problem.ForeignSession(who.User))
+	case !l.Alive:
+		return Refusal(problem.NoSession())
+	case l.Lost > 0:
+		view, _, _, _ := e.node.Stale()
+		session, found := view.Session(l.ID)
+		if !found {
+			return Refusal(problem.NotCaughtUp())
+		}
+		if session.Private {
+			return Refusal(partlyLost(l.Lost))
+		}
+	}
+	return Response{Status: http.StatusOK, Body: api.SessionKept{
+		ID: l.ID.String(), TTLMS: l.TTL.Milliseconds(), ExpiresInMS: l.Left.Milliseconds(), Lost: l.Lost,
+	}}
+}
+
+func partlyLost(lost uint64) *api.Problem {
+	p := api.NewProblem(api.CodeNotHeld, fmt.Sprintf("%d of the session's locks were broken or taken over, "+
+		"so its keepalives fail from now on; stop the work, and then close the session", lost))
+	p.Result, p.Lost = api.NotHeld, lost
+	return p
 }
 
 // keepaliveProblem returns the problem of a keepalive that was not acknowledged.

@@ -17,10 +17,13 @@ type Operation struct {
 	Client *admission.Client
 
 	// Command is about names of this Kind. An HTTP response to an acquire that waits is held back
-	// for at most Poll.
+	// for at most Poll. Polls says that the caller has chosen that time, and so expects a 202.
 	Command *gate.Command
 	Kind    gate.Kind
 	Poll    time.Duration
+	Polls   bool
+	// HasNewRun says that the node has made the run id of an acquire, so that the caller cannot repeat it.
+	HasNewRun bool
 
 	// Query is answered by the leader, or from this node's own version of the table if Stale.
 	Query *readmodel.Query

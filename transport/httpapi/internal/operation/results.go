@@ -117,6 +117,7 @@ func granted(g *gate.Grant) api.Grant {
 	grant := api.Grant{Token: g.Token}
 	if last := g.Previous; last != nil {
 		grant.Previous = &api.Previous{RunID: last.Run, End: api.End(last.End.String())}
+		grant.PreviousFailure = &api.PreviousFailure{RunID: last.Run, Failure: last.End.String()}
 	}
 	if last := g.Failed; last != nil {
 		grant.PreviousFailure = &api.PreviousFailure{RunID: last.Run, Failure: last.Failure}

@@ -161,8 +161,7 @@ func (t *tableReader) answer(q *Query) any {
 	case OpTimeline:
 		return t.timeline(q)
 	case OpCheck:
-		valid, current := t.view.Valid(name, q.Number)
-		return api.Checked{Valid: valid, Current: current, Highest: t.view.Counters().Token}
+		return checked(t.view, name, q.Number)
 	case OpRun:
 		return t.run(q)
 	case OpSession:

@@ -1,0 +1,80 @@
+package httpapi
+
+import (
+	"cmp"
+	"strings"
+	"unicode"
+
+	"lockd/api"
+	"lockd/gate"
+	"lockd/transport/httpapi/internal/operation"
+)
+
+// releaseFields are the fields that both kinds of release have. Callers fill it by position,
+// so that the compiler notices a forgotten field.
+type releaseFields struct {
+	api.Failed
+	success, closes bool
+	session         string
+	once            *api.Once
+}
+
+// release completes a release that has its names already.
+func (r *request) release(kind gate.Kind, op *gate.Release, f releaseFields) operation.Operation {
+	isDenial := !f.success && f.Failure == "" && !f.Unfinished && !op.Withdraw && r.has("success")
+	switch {
+	case f.Failure == "" && r.has("failure"):
+		r.refuseField("failure", "is empty; send any text if the work has failed, and leave it out after a success")
+	case f.success && (f.Failure != "" || f.Unfinished || op.Withdraw):
+		r.refuseField("success", "cannot be combined with failure, unfinished or withdraw; send one outcome")
+	case isDenial:
+		f.Failure = "failed"
+	case f.Failure == "" && f.NoKeep:
+		r.refuseField("no_keep", "needs failure; send any text as the failure that is not to be kept")
+	case f.Failure != "" && op.Withdraw:
+		r.refuseField("failure", "cannot be combined with withdraw, which ends no hold; send one of the two")
+	}
+	if f.closes && f.session == "" {
+		r.refuseField("close", "needs session; send the id of the session to be closed")
+	}
+	op.Failure, op.NoKeep, op.Close = storableFailure(f.Failure), f.NoKeep, f.closes
+	op.Unfinished = f.Unfinished
+	op.Claim = r.successClaim(f)
+	return r.command(kind, op, f.session, f.once)
+}
+
+// successClaim tells a claim of a success from a clean-up that says nothing about the work (rule 29).
+//
+// The libraries, which send seq, and lockctl report every outcome except a success. They must work with the nodes of
+// the last release too, which refuse the field success.
+func (r *request) successClaim(f releaseFields) gate.SuccessClaim {
+	switch {
+	case f.Failure != "", f.Unfinished, f.once.Seq != 0:
+		return gate.ImplicitClaim
+	case f.success:
+		return gate.ExplicitClaim
+	case strings.Contains(r.agent, api.AgentLockctl):
+		return gate.ImplicitClaim
+	}
+	return gate.NoClaim
+}
+
+// storableFailure makes one short line of a text such as an exception's. A refusal would leave the lock held.
+func storableFailure(text string) string {
+	if strings.ContainsFunc(text, unicode.IsControl) {
+		text = cmp.Or(strings.Join(strings.FieldsFunc(text, unicode.IsControl), " "), "failed")
+	}
+	if len(text) > gate.MaxFailureBytes {
+		const more = "..."
+		return strings.ToValidUTF8(text[:gate.MaxFailureBytes-len(more)], "") + more
+	}
+	return text
+}
+
+// checkReleasingRun is checkRun with advice for a caller that has left the run id to the node.
+func (r *request) checkReleasingRun(run string) {
+	if run == "" {
+		r.refuseField("run_id", "is missing; send the run_id of the grant")
+	}
+	r.checkRun(run)
+}
