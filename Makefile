@@ -89,7 +89,7 @@ cluster: ## start three nodes on this machine (PORT_BASE=7500: other ports)
 	@printf '\nTry these:\n'
 	@printf '  %s\n' \
 		$(if $(PORT_BASE),"export LOCKD_ADDR=$$(scripts/local-cluster.sh addr)") \
-		"curl -s --json '{\"ref\":\"prod/web\",\"run_id\":\"me\",\"ttl\":\"1m\"}' $$(scripts/local-cluster.sh addr | cut -d, -f2)/v1/locks/acquire" \
+		"curl -s --json '{\"ref\":\"prod/web\",\"ttl\":\"1m\"}' $$(scripts/local-cluster.sh addr | cut -d, -f2)/v1/locks/acquire" \
 		"bin/lockctl why prod/web" \
 		"bin/lockctl run prod/api --reason 'trying it' -- sh -c 'echo holding \$$LOCKD_REF with token \$$LOCKD_FENCE'"
 	@printf '\nscripts/local-cluster.sh down stops the cluster.\n'

@@ -2685,10 +2685,12 @@ components:
       type: object
       required: [client_params]
       description: Other fields are ignored
+      additionalProperties: true
       properties:
         client_params:
           type: object
           required: [id, group]
+          additionalProperties: true
           properties:
             id: {$ref: '#/components/schemas/RunId'}
             group: {type: string, pattern: '^[a-zA-Z0-9.-]+$'}
@@ -2702,6 +2704,7 @@ components:
       type: object
       required: [ID]
       description: Other fields are ignored
+      additionalProperties: true
       properties:
         ID: {$ref: '#/components/schemas/RunId'}
         Operation: {type: string}

@@ -152,7 +152,7 @@ func ExampleAny() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	repair := api.LockAcquire{Ref: "lab/galaxy", RunID: "repair", Reason: "screen broken"}
+	repair := api.LockAcquire{Ref: "lab/galaxy", Persistent: true, RunID: "repair", Reason: "screen broken"}
 	repair.HoldFor = api.Duration(2 * time.Hour)
 	if _, err := c.LockAcquire(ctx, repair); err != nil {
 		log.Fatal(err)

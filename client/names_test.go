@@ -13,7 +13,7 @@ func TestTextThatIsNotUTF8IsNotSent(t *testing.T) {
 		_, asRef := c.Lock(t.Context(), "a\xff")
 		_, asKey := c.AcquireKey(t.Context(), "a\xff")
 		_, asRun := c.Lock(t.Context(), "a", WithRun("\xff"))
-		_, asOne := c.LockAcquire(t.Context(), api.LockAcquire{RunID: "r", Refs: []api.LockWant{{Ref: "a"}, {Ref: "\xff"}}})
+		_, asOne := c.LockAcquire(t.Context(), api.LockAcquire{Persistent: true, RunID: "r", Refs: []api.LockWant{{Ref: "a"}, {Ref: "\xff"}}})
 		_, asClient := c.SessionOpen(t.Context(), api.SessionOpen{Client: &api.Client{Name: "\xff"}})
 		for _, err := range []error{asRef, asKey, asRun, asOne, asClient} {
 			if !errors.Is(err, ErrInvalidRequest) {

@@ -95,7 +95,7 @@ func TestACommandWithoutSeqIsRepeatedWhenItWasNotApplied(t *testing.T) {
 	t.Run("no leader", func(t *testing.T) {
 		inBubble(t, func(t *testing.T, f *fake, c *Client, _ *bubbleClock) {
 			f.react(firstTime("/v1/keys/acquire", reaction{problem: api.CodeNoLeader}))
-			if _, err := c.KeyAcquire(t.Context(), api.KeyAcquire{Key: "k", RunID: "r"}); err != nil {
+			if _, err := c.KeyAcquire(t.Context(), api.KeyAcquire{Key: "k", Persistent: true, RunID: "r"}); err != nil {
 				t.Error(err)
 			}
 		})
@@ -103,7 +103,7 @@ func TestACommandWithoutSeqIsRepeatedWhenItWasNotApplied(t *testing.T) {
 	t.Run("connection refused", func(t *testing.T) {
 		inBubble(t, func(t *testing.T, f *fake, c *Client, _ *bubbleClock) {
 			f.servers[0].Close()
-			if _, err := c.KeyAcquire(t.Context(), api.KeyAcquire{Key: "k", RunID: "r"}); err != nil {
+			if _, err := c.KeyAcquire(t.Context(), api.KeyAcquire{Key: "k", Persistent: true, RunID: "r"}); err != nil {
 				t.Error(err)
 			}
 		})
@@ -166,7 +166,7 @@ func TestAnOverloadedCallWaitsAndTheNodeServesOthers(t *testing.T) {
 		f.react(firstTime("/v1/keys/acquire", reaction{problem: api.CodeOverloaded, header: map[string]string{"Retry-After": "1"}}))
 		done := make(chan error)
 		go func() {
-			_, err := c.KeyAcquire(t.Context(), api.KeyAcquire{Key: "k", RunID: "r"})
+			_, err := c.KeyAcquire(t.Context(), api.KeyAcquire{Key: "k", Persistent: true, RunID: "r"})
 			done <- err
 		}()
 		synctest.Wait()
@@ -229,7 +229,7 @@ func TestACommandWithoutSeqIsNotSentToAFrozenNode(t *testing.T) {
 	inBubble(t, func(t *testing.T, f *fake, c *Client, _ *bubbleClock) {
 		f.react(firstNodeHangs())
 		for range 2 {
-			if _, err := c.KeyAcquire(t.Context(), api.KeyAcquire{Key: "k", RunID: "r"}); err != nil {
+			if _, err := c.KeyAcquire(t.Context(), api.KeyAcquire{Key: "k", Persistent: true, RunID: "r"}); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -88,7 +88,7 @@ func TestACommandLeavesANodeThatStopsAnsweringOrNeverDecides(t *testing.T) {
 				}
 				return reaction{}
 			})
-			_, err := c.KeyAcquire(t.Context(), api.KeyAcquire{Key: "k", RunID: "r"})
+			_, err := c.KeyAcquire(t.Context(), api.KeyAcquire{Key: "k", Persistent: true, RunID: "r"})
 			if took := time.Since(began); err != nil || took < tc.atLeast || took > tc.atMost {
 				t.Errorf("the node hangs after %v: %v after %v", tc.hangsAfter, err, took)
 			}
@@ -148,7 +148,7 @@ func TestOnlyANodeThatWorksOnACommandExtendsThePatience(t *testing.T) {
 			began := time.Now()
 			ctx, cancel := patience.WithTimeout(t.Context(), 5*s, 5*s, time.Minute)
 			defer cancel()
-			_, err := c.KeyAcquire(ctx, api.KeyAcquire{Key: "k", RunID: "r"})
+			_, err := c.KeyAcquire(ctx, api.KeyAcquire{Key: "k", Persistent: true, RunID: "r"})
 			if took := time.Since(began); !errors.Is(err, tc.want) || took != tc.took {
 				t.Errorf("%s: %v after %v", name, err, took)
 			}

@@ -115,7 +115,7 @@ const webhook = `while IFS=$' \r' read -r name value && [ "$name" ]; do
 
 func testChatUnit(m *machine, unit string) {
 	m.writeProgram("webhook", webhook)
-	m.writeProgram("lose", `token=$(lockctl lock acquire $1 --run-id job -o plain | cut -f5)
+	m.writeProgram("lose", `token=$(lockctl lock acquire --persistent $1 --run-id job -o plain | cut -f5)
 		lockctl break $1 --token $token --reason stuck`)
 	m.writeBlock(unit)
 	m.writeBlock(example{"docs/recipes/chat.md", "lockctl watch"}.read(m.t))

@@ -67,19 +67,19 @@ cluster up
 expect 0 lockctl status
 
 tell "A run acquires the key 'deploy'"
-expect 0 lockctl key acquire deploy --run-id alice --reason "release 1.4"
+expect 0 lockctl key acquire --persistent deploy --run-id alice --reason "release 1.4"
 
 tell "A second run is refused, and told who holds it (exit code 75)"
-expect 75 lockctl key acquire deploy --run-id bob
+expect 75 lockctl key acquire --persistent deploy --run-id bob
 [[ $output == *alice* ]] || exit 1
 
 tell "The same run may ask again: it holds it already"
-expect 0 lockctl key acquire deploy --run-id alice
+expect 0 lockctl key acquire --persistent deploy --run-id alice
 
 old=$(leader)
 follower=$((old % 3 + 1))
 tell "n$old leads; n$follower, a follower, forwards and answers the same"
-expect 75 lockctl key acquire deploy --run-id bob --addr "$(url "$follower")"
+expect 75 lockctl key acquire --persistent deploy --run-id bob --addr "$(url "$follower")"
 [[ $output == *alice* ]] || exit 1
 
 tell "The leader is killed with -9"
@@ -93,7 +93,7 @@ if [[ -z $new || $new == "$old" ]]; then
 	exit 1
 fi
 echo "    n$new leads now"
-expect 75 lockctl key acquire deploy --run-id bob
+expect 75 lockctl key acquire --persistent deploy --run-id bob
 
 tell "All three are killed with -9"
 for n in 1 2 3; do
@@ -111,7 +111,7 @@ holder_is alice
 
 tell "alice releases it, and bob acquires it with a higher token"
 expect 0 lockctl key release deploy --run-id alice
-expect 0 lockctl key acquire deploy --run-id bob
+expect 0 lockctl key acquire --persistent deploy --run-id bob
 holder_is bob
 
 tell "lockctl run holds a lock while a command runs"

@@ -41,6 +41,9 @@ func (o sessionSeq) append(b []byte) []byte {
 // appendAcquire appends the body of an acquire. names comes from appendNames.
 func appendAcquire(b, names []byte, wait time.Duration, o sessionSeq) []byte {
 	b = append(b, names...)
+	if o.session == "" {
+		b = append(b, `,"persistent":true`...)
+	}
 	if wait > 0 {
 		b = appendText(append(b, `,"wait":`...), wait.String())
 		b = appendText(append(b, `,"poll":`...), poll.String())

@@ -22,7 +22,7 @@ func TestBodiesAreTheOnesOfTheAPI(t *testing.T) {
 		body []byte
 		want map[string]any
 	}{
-		"try":              {appendAcquire(nil, prefix, 0, sessionSeq{}), names},
+		"try":              {appendAcquire(nil, prefix, 0, sessionSeq{}), with(map[string]any{"persistent": true})},
 		"wait, once":       {appendAcquire(nil, prefix, time.Minute, sessionSeq{"s-1", 4}), with(map[string]any{"wait": "1m0s", "poll": poll.String(), "session": "s-1", "seq": 4.0, "acked": 3.0})},
 		"release":          {appendRelease(nil, prefix, hold.Fence, sessionSeq{}), with(map[string]any{"token": 17.0})},
 		"release, once":    {appendRelease(nil, prefix, hold.Fence, sessionSeq{"s-1", 1}), with(map[string]any{"token": 17.0, "session": "s-1", "seq": 1.0, "acked": 0.0})},

@@ -84,7 +84,7 @@ var connectionAttacks = []attack{
 	},
 	{
 		name: "pipelined-tries", run: func(a *attacker) string {
-			try := post("/v1/keys/acquire", `{"key":"k","run_id":"r"}`)
+			try := post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"r"}`)
 			return pipelined(a, try, responses("POST /v1/keys/acquire", http.StatusConflict))
 		},
 		what: "2 000 connections try a lock that is taken, without waiting for the answers",
@@ -494,7 +494,7 @@ func handshakes(a *attacker, addr string) string {
 
 // pipelined floods the leader with a request, whose responses the series counts.
 func pipelined(a *attacker, r request, series string) string {
-	a.must(http.StatusOK, 0, post("/v1/keys/acquire", `{"key":"k","run_id":"holder"}`))
+	a.must(http.StatusOK, 0, post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"holder"}`))
 	a.flood(0, 2000, strings.Repeat(raw(r), 50))
 	wait(a.ctx, time.Duration(a.size(50))*100*time.Millisecond+5*time.Second)
 	a.awaitRise(0, 1000, connections, shed)

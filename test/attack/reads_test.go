@@ -133,7 +133,7 @@ func listOfQueues(a *attacker) string {
 }
 
 func longQueue(a *attacker) string {
-	a.must(http.StatusOK, 0, post("/v1/keys/acquire", `{"run_id":"holder","key":"crowded"}`))
+	a.must(http.StatusOK, 0, post("/v1/keys/acquire", `{"persistent":true,"run_id":"holder","key":"crowded"}`))
 	fillQueue(a, func(run, session string) request {
 		return post("/v1/keys/acquire", `{"run_id":%q,"session":%q,"key":"crowded","wait":"10m"}`, run, session)
 	})

@@ -75,7 +75,7 @@ func unreadRefusals(a *attacker) string {
 	s.must(succeeded, 64, func(i int) request {
 		return post("/v1/locks/acquire", `{"run_id":"%s","session":%q,"ref":"crowd/%d","reason":%q}`, strings.Repeat("h", 120), session, i, strings.Repeat("r", 500))
 	})
-	try := post("/v1/locks/acquire", `{"run_id":"attacker","refs":[%s]}`, namesOf(64, "exclusive"))
+	try := post("/v1/locks/acquire", `{"persistent":true,"run_id":"attacker","refs":[%s]}`, namesOf(64, "exclusive"))
 	const streams = 20
 	others := make([]int, len(a.nodes))
 	for node := range a.nodes {

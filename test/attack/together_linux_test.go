@@ -119,7 +119,7 @@ func mistreat(t *testing.T, c *real.Cluster) {
 }
 
 func acquireKept(t *testing.T, c *real.Cluster, run string) (status int, token uint64) {
-	status, answer := send(t.Context(), c.HTTP, http.MethodPost, c.Nodes[0].URL+"/v1/keys/acquire", `{"key":"kept","run_id":"`+run+`"}`)
+	status, answer := send(t.Context(), c.HTTP, http.MethodPost, c.Nodes[0].URL+"/v1/keys/acquire", `{"key":"kept","persistent":true,"run_id":"`+run+`"}`)
 	var grant struct{ Token uint64 }
 	_ = json.Unmarshal(answer, &grant) // a refusal has no token
 	return status, grant.Token

@@ -231,7 +231,7 @@ func (r *result) restartAll(t *testing.T, c *real.Cluster, x *trial) {
 	c.AwaitEqualTables(restartTime, c.Nodes...)
 	r.step = "a lock can be taken"
 	c.Await(restartTime, r.step, func() bool {
-		status, _ := send(t.Context(), c.HTTP, http.MethodPost, c.Nodes[0].URL+"/v1/keys/acquire", `{"key":"afterwards","run_id":"ordinary"}`)
+		status, _ := send(t.Context(), c.HTTP, http.MethodPost, c.Nodes[0].URL+"/v1/keys/acquire", `{"key":"afterwards","persistent":true,"run_id":"ordinary"}`)
 		return status == http.StatusOK
 	})
 	r.step = ""

@@ -215,7 +215,7 @@ func resumedWaiters(a *attacker) string {
 }
 
 func renewedWaiters(a *attacker) string {
-	a.must(http.StatusOK, 0, post("/v1/locks/acquire", `{"run_id":"attacker","ref":"tree","scope":"tree"}`))
+	a.must(http.StatusOK, 0, post("/v1/locks/acquire", `{"persistent":true,"run_id":"attacker","ref":"tree","scope":"tree"}`))
 	for node := range a.nodes {
 		a.stream(node).expect(tally{queued: 1000, overloaded: 1}, 30_000, func(i int) request {
 			return post("/v1/locks/acquire", `{"run_id":"waiter-%d-%d","ttl":"1s","ref":"tree/%[1]d/%[2]d","wait":"10m"}`, node, i)
@@ -376,7 +376,7 @@ func joinedRequests(a *attacker) string {
 func numberedWaiters(a *attacker) string {
 	const commands = 50_000
 	session, s := a.session("10m"), a.stream(0)
-	a.must(http.StatusOK, 0, post("/v1/locks/acquire", `{"run_id":"attacker","ref":"tree","scope":"tree"}`))
+	a.must(http.StatusOK, 0, post("/v1/locks/acquire", `{"persistent":true,"run_id":"attacker","ref":"tree","scope":"tree"}`))
 	s.expect(tally{queued: gate.MaxReplies, overloaded: commands - gate.MaxReplies}, commands, func(i int) request {
 		return post("/v1/locks/acquire", `{"run_id":"waiter-%d","session":%q,"seq":%d,"ref":"tree/%[1]d","wait":"10m"}`, i, session, i+1)
 	})
@@ -422,7 +422,7 @@ func deepReferences(a *attacker) string {
 	a.goOn(10*time.Second, func() {
 		s.expect(tally{succeeded: 500, occupied: 500}, 1000, func(i int) request {
 			if i%2 == 0 {
-				return post("/v1/locks/acquire", `{"run_id":"attacker","refs":[%s]}`, list)
+				return post("/v1/locks/acquire", `{"persistent":true,"run_id":"attacker","refs":[%s]}`, list)
 			}
 			return post("/v1/locks/acquire", `{"run_id":"other","session":%q,"refs":[%s]}`, session, strings.ReplaceAll(list, "shared", "exclusive"))
 		})

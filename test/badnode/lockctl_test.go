@@ -104,7 +104,7 @@ func TestLockctlDoesNotWaitForAClusterWithoutALeader(t *testing.T) {
 		}
 	}
 	began := time.Now()
-	code, output := lockctl(t, []string{"LOCKD_ADDR=" + cluster.URLs()}, "key", "acquire", "--run-id", "r", "k")
+	code, output := lockctl(t, []string{"LOCKD_ADDR=" + cluster.URLs()}, "key", "acquire", "--persistent", "--run-id", "r", "k")
 	if took := time.Since(began); code != 69 || took > 15*time.Second {
 		t.Errorf("exit code %d after %v: %s", code, took, output)
 	}

@@ -63,7 +63,7 @@ func locksFromPool(x *trial) {
 		x.Errorf("three locks in a row say %v", used)
 	}
 
-	_, err := x.admin.LockAcquire(x.Context(), api.LockAcquire{Ref: "prod/a", RunID: "repair"})
+	_, err := x.admin.LockAcquire(x.Context(), api.LockAcquire{Ref: "prod/a", Persistent: true, RunID: "repair"})
 	x.must(err)
 	d.wantRefs("two", pool, options{"any": 2}, "slot 0 of prod/b=0 prod/db=0")
 	d.do(step{Do: "lock", Names: pool, Options: options{"any": 1, "wait": 0}}).want("refused occupied .*repair.*")

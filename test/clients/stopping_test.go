@@ -16,7 +16,7 @@ func goesFirstAndThrough(x *trial) {
 	x.must(other.Release(x.Context()))
 	d.want("held .*")
 
-	tree := api.LockAcquire{Ref: "web", Scope: api.Tree, RunID: "tree"}
+	tree := api.LockAcquire{Ref: "web", Scope: api.Tree, Persistent: true, RunID: "tree"}
 	_, err := x.admin.LockAcquire(x.Context(), tree)
 	x.must(err)
 	d.do(step{Do: "lock", Names: []any{"web/shop"}, Options: options{"wait": 0}}).want("refused occupied .*")

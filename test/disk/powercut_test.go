@@ -123,7 +123,7 @@ func (x *trial) write(name string, stop <-chan struct{}, keeps *atomic.Bool) map
 		}
 		key, node := fmt.Sprintf("%s-%d", name, i), x.Nodes[i%len(x.Nodes)]
 		var got api.KeyAcquired
-		if x.call(node, http.MethodPost, "/v1/keys/acquire", api.KeyAcquire{Key: key, RunID: name}, &got) != nil {
+		if x.call(node, http.MethodPost, "/v1/keys/acquire", api.KeyAcquire{Key: key, Persistent: true, RunID: name}, &got) != nil {
 			continue
 		}
 		acknowledged[key] = grant{run: name, token: got.Token}

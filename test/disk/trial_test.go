@@ -48,7 +48,7 @@ func (x *trial) hold(through *real.Node) error {
 	x.tried++
 	key, run := fmt.Sprintf("key-%d", x.tried), fmt.Sprintf("run-%d", x.tried)
 	var got api.KeyAcquired
-	acquire := api.KeyAcquire{Key: key, RunID: run, Reason: x.reason}
+	acquire := api.KeyAcquire{Key: key, Persistent: true, RunID: run, Reason: x.reason}
 	if err := x.call(through, http.MethodPost, "/v1/keys/acquire", acquire, &got); err != nil {
 		return err
 	}

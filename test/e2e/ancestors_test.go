@@ -29,7 +29,7 @@ func TestConcurrencyKeys(t *testing.T) {
 	t.Run("another run is told who holds it", func(t *testing.T) {
 		k.acquireKey("taken", "a")
 		for range 3 {
-			if p := k.refused(api.CodeOccupied, "/v1/keys/acquire", api.KeyAcquire{Key: "taken", RunID: "b"}); p.HolderRunID != "a" || p.Key != "taken" {
+			if p := k.refused(api.CodeOccupied, "/v1/keys/acquire", api.KeyAcquire{Key: "taken", Persistent: true, RunID: "b"}); p.HolderRunID != "a" || p.Key != "taken" {
 				t.Errorf("%+v", p)
 			}
 		}
@@ -74,9 +74,9 @@ func TestReferenceLocks(t *testing.T) {
 	k := newCaller(t, real.Start(t, binaries, 3))
 
 	t.Run("a writer excludes other writers and readers", func(t *testing.T) {
-		k.acquireLock(api.LockAcquire{Ref: "w", RunID: "a"})
+		k.acquireLock(api.LockAcquire{Ref: "w", Persistent: true, RunID: "a"})
 		for _, mode := range []api.Mode{api.Exclusive, api.Shared} {
-			p := k.refused(api.CodeOccupied, "/v1/locks/acquire", api.LockAcquire{Ref: "w", Mode: mode, RunID: "b"})
+			p := k.refused(api.CodeOccupied, "/v1/locks/acquire", api.LockAcquire{Ref: "w", Mode: mode, Persistent: true, RunID: "b"})
 			if len(p.Conflicts) != 1 || p.Conflicts[0].Ref != "w" || !slices.Equal(runs(p.Conflicts[0].Holders), []string{"a"}) {
 				t.Errorf("%s: %+v", mode, p)
 			}
@@ -84,32 +84,32 @@ func TestReferenceLocks(t *testing.T) {
 	})
 	t.Run("any number of readers share it, and a writer waits for all", func(t *testing.T) {
 		for _, run := range []string{"a", "b", "c"} {
-			k.acquireLock(api.LockAcquire{Ref: "r", Mode: api.Shared, RunID: run})
+			k.acquireLock(api.LockAcquire{Ref: "r", Mode: api.Shared, Persistent: true, RunID: run})
 		}
-		k.refused(api.CodeOccupied, "/v1/locks/acquire", api.LockAcquire{Ref: "r", RunID: "d"})
+		k.refused(api.CodeOccupied, "/v1/locks/acquire", api.LockAcquire{Ref: "r", Persistent: true, RunID: "d"})
 		for _, run := range []string{"a", "b", "c"} {
 			k.releaseLock("r", run)
 		}
-		k.acquireLock(api.LockAcquire{Ref: "r", RunID: "d"})
+		k.acquireLock(api.LockAcquire{Ref: "r", Persistent: true, RunID: "d"})
 	})
 	t.Run("a writer blocks only its own reference", func(t *testing.T) {
-		k.acquireLock(api.LockAcquire{Ref: "x/y", RunID: "a"})
-		k.acquireLock(api.LockAcquire{Ref: "x", RunID: "b"})
-		k.acquireLock(api.LockAcquire{Ref: "x/y/z", RunID: "c"})
+		k.acquireLock(api.LockAcquire{Ref: "x/y", Persistent: true, RunID: "a"})
+		k.acquireLock(api.LockAcquire{Ref: "x", Persistent: true, RunID: "b"})
+		k.acquireLock(api.LockAcquire{Ref: "x/y/z", Persistent: true, RunID: "c"})
 	})
 	t.Run("references cannot alias", func(t *testing.T) {
-		got := k.acquireLock(api.LockAcquire{Ref: "/p//q/./r/../", RunID: "a"})
+		got := k.acquireLock(api.LockAcquire{Ref: "/p//q/./r/../", Persistent: true, RunID: "a"})
 		if len(got.Locks) != 1 || got.Locks[0].Ref != "p/q" {
 			t.Errorf("%+v", got)
 		}
 		for _, same := range []string{"p/q", "p/q/", "p/./q", "p/o/../q", "/p/q"} {
-			k.refused(api.CodeOccupied, "/v1/locks/acquire", api.LockAcquire{Ref: same, RunID: "b"})
+			k.refused(api.CodeOccupied, "/v1/locks/acquire", api.LockAcquire{Ref: same, Persistent: true, RunID: "b"})
 		}
-		k.acquireLock(api.LockAcquire{Ref: "u\u0301", RunID: "a"})
-		k.refused(api.CodeOccupied, "/v1/locks/acquire", api.LockAcquire{Ref: "\u00fa", RunID: "b"})
+		k.acquireLock(api.LockAcquire{Ref: "u\u0301", Persistent: true, RunID: "a"})
+		k.refused(api.CodeOccupied, "/v1/locks/acquire", api.LockAcquire{Ref: "\u00fa", Persistent: true, RunID: "b"})
 	})
 	t.Run("a lock exists only while it is used", func(t *testing.T) {
-		k.acquireLock(api.LockAcquire{Ref: "gone/soon", RunID: "a"})
+		k.acquireLock(api.LockAcquire{Ref: "gone/soon", Persistent: true, RunID: "a"})
 		k.releaseLock("gone/soon", "a")
 		if got := read[api.LockList](k.get("/v1/locks?prefix=gone")); len(got.Locks) != 0 {
 			t.Errorf("%+v", got)

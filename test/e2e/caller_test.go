@@ -94,7 +94,7 @@ func read[T any](r *reply) T {
 
 func (k *caller) acquireKey(key, run string) api.KeyAcquired {
 	k.tb.Helper()
-	return read[api.KeyAcquired](k.post(http.StatusOK, "/v1/keys/acquire", api.KeyAcquire{Key: key, RunID: run}))
+	return read[api.KeyAcquired](k.post(http.StatusOK, "/v1/keys/acquire", api.KeyAcquire{Key: key, Persistent: true, RunID: run}))
 }
 
 func (k *caller) acquireLock(ask api.LockAcquire) api.LockAcquired {

@@ -15,7 +15,7 @@ func refused(t *testing.T, c *real.Node, words string) {
 	t.Helper()
 	real.Await(t, time.Minute, "the copy ends", func() bool {
 		caller := http.Client{Timeout: time.Second}
-		if answer, err := caller.Post(c.URL+"/v1/keys/acquire", api.ContentJSON, strings.NewReader(`{"key":"k","run_id":"of the copy"}`)); err == nil {
+		if answer, err := caller.Post(c.URL+"/v1/keys/acquire", api.ContentJSON, strings.NewReader(`{"key":"k","persistent":true,"run_id":"of the copy"}`)); err == nil {
 			if _ = answer.Body.Close(); answer.StatusCode == http.StatusOK {
 				t.Error("the copy has granted a lock")
 			}
@@ -94,7 +94,7 @@ func TestAllNodesMayMoveAtOnce(t *testing.T) {
 	}
 	c.AwaitReady(moved...)
 	for _, n := range moved {
-		if status, text := post(t, c, n, "/v1/keys/acquire", api.KeyAcquire{Key: "kept", RunID: "run-2"}); status != http.StatusConflict {
+		if status, text := post(t, c, n, "/v1/keys/acquire", api.KeyAcquire{Key: "kept", Persistent: true, RunID: "run-2"}); status != http.StatusConflict {
 			t.Errorf("%s: %d %s", n.Name, status, text)
 		}
 	}

@@ -54,7 +54,7 @@ func TestAFollowerSaysWhichBrokenRunIsStopping(t *testing.T) {
 	session := k.openSession(time.Minute)
 	token := k.acquireLock(api.LockAcquire{Ref: "r", RunID: "job", Session: session}).Locks[0].Token
 	k.post(http.StatusOK, "/v1/locks/break", api.LockBreak{Ref: "r", Token: token, Reason: "it hangs"})
-	next := api.LockAcquire{Ref: "r", RunID: "next"}
+	next := api.LockAcquire{Ref: "r", Persistent: true, RunID: "next"}
 	if p := k.refused(api.CodeOccupied, "/v1/locks/acquire", next); p.Conflicts[0].Holders[0].StoppingRunID != "job" {
 		t.Errorf("%+v", p)
 	}

@@ -38,7 +38,7 @@ func TestLocksSurviveTheKillOfTheLeader(t *testing.T) {
 		died := time.Now()
 		var next api.KeyAcquired
 		c.Await(maxGap, "a survivor grants again", func() bool {
-			r, err := survivors.attempt(http.MethodPost, "/v1/keys/acquire", api.KeyAcquire{Key: key + "-next", RunID: "other"})
+			r, err := survivors.attempt(http.MethodPost, "/v1/keys/acquire", api.KeyAcquire{Key: key + "-next", Persistent: true, RunID: "other"})
 			if err != nil || r.Status != http.StatusOK {
 				return false
 			}
@@ -50,7 +50,7 @@ func TestLocksSurviveTheKillOfTheLeader(t *testing.T) {
 			t.Errorf("token %d was granted after %d", next.Token, held.Token)
 		}
 		last = next.Token
-		survivors.refused(api.CodeOccupied, "/v1/keys/acquire", api.KeyAcquire{Key: key, RunID: "other"})
+		survivors.refused(api.CodeOccupied, "/v1/keys/acquire", api.KeyAcquire{Key: key, Persistent: true, RunID: "other"})
 		if got := survivors.acquireKey(key, "holder"); !got.Reentrant || got.Token != held.Token {
 			t.Errorf("the holder had token %d and has %+v", held.Token, got)
 		}
@@ -64,7 +64,7 @@ func TestLocksSurviveTheKillOfAllNodes(t *testing.T) {
 	c := real.Start(t, binaries, 3)
 	k := newCaller(t, c)
 	held := k.acquireKey("k", "holder")
-	shared := k.acquireLock(api.LockAcquire{Ref: "a/b", Mode: api.Shared, RunID: "reader"})
+	shared := k.acquireLock(api.LockAcquire{Ref: "a/b", Mode: api.Shared, Persistent: true, RunID: "reader"})
 	for _, n := range c.Nodes {
 		n.Kill()
 	}
@@ -72,7 +72,7 @@ func TestLocksSurviveTheKillOfAllNodes(t *testing.T) {
 	if got := k.acquireKey("k", "holder"); !got.Reentrant || got.Token != held.Token {
 		t.Errorf("had %+v, has %+v", held, got)
 	}
-	k.refused(api.CodeOccupied, "/v1/locks/acquire", api.LockAcquire{Ref: "a/b", RunID: "writer"})
+	k.refused(api.CodeOccupied, "/v1/locks/acquire", api.LockAcquire{Ref: "a/b", Persistent: true, RunID: "writer"})
 	if got := k.acquireKey("new", "other"); got.Token <= shared.Locks[0].Token {
 		t.Errorf("token %d was granted after %d", got.Token, shared.Locks[0].Token)
 	}

@@ -105,7 +105,7 @@ func awaitOneCluster(t *testing.T, c *real.Cluster) {
 	k := newCaller(t, c)
 	k.acquireKey("founding", "first")
 	for range c.Nodes {
-		k.refused(api.CodeOccupied, "/v1/keys/acquire", api.KeyAcquire{Key: "founding", RunID: "other"})
+		k.refused(api.CodeOccupied, "/v1/keys/acquire", api.KeyAcquire{Key: "founding", Persistent: true, RunID: "other"})
 	}
 }
 
@@ -174,7 +174,7 @@ func (x *emptying) check(emptied []int, order [3]int) {
 		}
 	}
 	for i, n := range x.c.Nodes {
-		status, body := post(x.T, x.c, n, "/v1/keys/acquire", api.KeyAcquire{Key: "held", RunID: "other"})
+		status, body := post(x.T, x.c, n, "/v1/keys/acquire", api.KeyAcquire{Key: "held", Persistent: true, RunID: "other"})
 		if serves := len(emptied) == 1 && !slices.Contains(emptied, i); serves && status != http.StatusConflict || !serves && status != http.StatusServiceUnavailable {
 			x.Errorf("%s, started %s: %s answers %d %s", x.Name(), named(order), n.Name, status, body)
 		}

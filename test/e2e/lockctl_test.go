@@ -11,8 +11,8 @@ import (
 func TestLockctlMakesOneCallOfTheAPI(t *testing.T) {
 	k := newTool(t, real.Start(t, binaries, 3))
 
-	k.run(0, "key", "acquire", "k", "--run-id", "a", "--reason", "testing")
-	_, stderr := k.run(75, "key", "acquire", "k", "--run-id", "b")
+	k.run(0, "key", "acquire", "--persistent", "k", "--run-id", "a", "--reason", "testing")
+	_, stderr := k.run(75, "key", "acquire", "--persistent", "k", "--run-id", "b")
 	if !strings.Contains(stderr, "held by run a") || !strings.Contains(stderr, "testing") {
 		t.Errorf("a refused acquire says %q", stderr)
 	}
@@ -21,22 +21,22 @@ func TestLockctlMakesOneCallOfTheAPI(t *testing.T) {
 	if got := parsed[api.KeyState](t, out); got.HolderRunID != "a" {
 		t.Errorf("%+v", got)
 	}
-	out, _ = k.run(75, "key", "acquire", "k", "--run-id", "b", "-o", "json")
+	out, _ = k.run(75, "key", "acquire", "--persistent", "k", "--run-id", "b", "-o", "json")
 	if got := parsed[api.Problem](t, out); got.Code != api.CodeOccupied || got.HolderRunID != "a" {
 		t.Errorf("%+v", got)
 	}
 	k.run(75, "key", "acquire", "k", "--run-id", "b", "--ttl", "30s", "--wait", "200ms")
-	k.run(75, "key", "acquire", "k", "--run-id", "b", "--limit", "3")
+	k.run(75, "key", "acquire", "--persistent", "k", "--run-id", "b", "--limit", "3")
 	out, _ = k.run(0, "key", "list")
 	if !strings.Contains(out, "k ") {
 		t.Errorf("the list has no k: %s", out)
 	}
 	k.run(0, "key", "release", "k", "--run-id", "a")
 
-	k.run(0, "lock", "acquire", "x", "y", "--run-id", "a")
-	k.run(75, "lock", "acquire", "y", "--run-id", "b", "--shared")
+	k.run(0, "lock", "acquire", "--persistent", "x", "y", "--run-id", "a")
+	k.run(75, "lock", "acquire", "--persistent", "y", "--run-id", "b", "--shared")
 	k.run(0, "lock", "downgrade", "y", "--run-id", "a", "--shared")
-	k.run(0, "lock", "acquire", "y", "--run-id", "b", "--shared")
+	k.run(0, "lock", "acquire", "--persistent", "y", "--run-id", "b", "--shared")
 	k.run(0, "lock", "get", "y")
 	k.run(0, "lock", "list", "--stale")
 	k.run(1, "lock", "release", "x", "y", "--run-id", "b")
@@ -45,7 +45,7 @@ func TestLockctlMakesOneCallOfTheAPI(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 	k.run(0, "runs", "release", "a")
-	k.run(0, "lock", "acquire", "x", "--run-id", "b")
+	k.run(0, "lock", "acquire", "--persistent", "x", "--run-id", "b")
 
 	out, _ = k.run(0, "session", "open", "--ttl", "1m", "-o", "json")
 	session := parsed[api.SessionOpened](t, out).ID
@@ -77,7 +77,7 @@ func TestLockctlExitCodesTellWrongUsageFromAnUnreachableCluster(t *testing.T) {
 	c := real.New(t, binaries, 3) // of which no node runs
 	k := newTool(t, c)
 	for _, args := range [][]string{
-		{}, {"made-up"}, {"key"}, {"key", "get"}, {"key", "get", "a", "b"}, {"key", "acquire", "k"},
+		{}, {"made-up"}, {"key"}, {"key", "get"}, {"key", "get", "a", "b"}, {"key", "acquire", "--persistent", "k"},
 		{"key", "acquire", "k", "--run-id", "r", "--wait", "1s"},
 		{"key", "acquire", "k", "--run-id", "r", "--ttl", "soon"},
 		{"status", "-o", "xml"}, {"status", "--made-up"}, {"status", "--addr", "no url"},

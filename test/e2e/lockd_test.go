@@ -93,7 +93,7 @@ func TestClientsMayUseTLSAndHaveNoAccessToThePeerPort(t *testing.T) {
 	c.StartAll()
 	k := newCaller(t, c)
 	k.acquireKey("k", "holder")
-	k.refused(api.CodeOccupied, "/v1/keys/acquire", api.KeyAcquire{Key: "k", RunID: "other"})
+	k.refused(api.CodeOccupied, "/v1/keys/acquire", api.KeyAcquire{Key: "k", Persistent: true, RunID: "other"})
 	newTool(t, c).run(0, "key", "get", "k", "--cacert", files.authority)
 	newTool(t, c).run(0, "run", "r", "--cacert", files.authority, "--", "true")
 

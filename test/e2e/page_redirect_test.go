@@ -14,7 +14,7 @@ import (
 func TestThePagesProgramsDoNotWorkBehindARedirect(t *testing.T) {
 	t.Parallel()
 	c := real.Start(t, binaries, 1)
-	newCaller(t, c).post(http.StatusOK, "/v1/locks/acquire", api.LockAcquire{Ref: "busy", RunID: "other"})
+	newCaller(t, c).post(http.StatusOK, "/v1/locks/acquire", api.LockAcquire{Ref: "busy", Persistent: true, RunID: "other"})
 	for _, front := range []struct{ url, words string }{
 		{badnode.Redirects(t, c.URLs()), "301|redirected"}, {badnode.FollowsRedirect(t, c.URLs()), "no grant"},
 	} {
@@ -30,7 +30,7 @@ func TestThePagesProgramsDoNotWorkBehindARedirect(t *testing.T) {
 			}
 		}
 		ctl := newTool(t, c)
-		for _, command := range []string{"run -n busy -- echo working", "lock acquire busy --run-id=r"} {
+		for _, command := range []string{"run -n busy -- echo working", "lock acquire busy --run-id=r --ttl=1m"} {
 			args := append([]string{"--addr", front.url, "--timeout", "1s"}, strings.Fields(command)...)
 			if out, err := ctl.command(args...).Output(); err == nil || len(out) > 0 {
 				t.Errorf("lockctl %s: %v: %s", strings.Join(args, " "), err, out)

@@ -221,10 +221,11 @@ func loseAnswers(t *testing.T, n *real.Node) string {
 
 var (
 	pageSessionID = regexp.MustCompile(`s\d+-[0-9a-f]+`)
-	pageVarying   = regexp.MustCompile(pageSessionID.String() + `|[\d.]+m?s\)|[\d.]+|\s`)
+	pageRunID     = regexp.MustCompile(`run-[a-z2-7]{26}`)
+	pageVarying   = regexp.MustCompile(pageSessionID.String() + "|" + pageRunID.String() + `|[\d.]+m?s\)|[\d.]+|\s`)
 )
 
-// isShown reports whether the page shows response, apart from sessions, numbers and spaces.
+// isShown reports whether the page shows response, apart from ids, numbers and spaces.
 func isShown(response []byte, shown real.Block) bool {
 	return pageVarying.ReplaceAllString(string(response), "") == pageVarying.ReplaceAllString(shown.Text, "")
 }
@@ -243,18 +244,19 @@ func TestThePagesResponsesAreReal(t *testing.T) {
 		t.Fatalf("the page has %d blocks of requests and responses, want pairs", len(examples))
 	}
 	node := real.Start(t, binaries, 1).Leader()
-	session := ""
+	var session, run string // those of the first grant
 	for pair := range slices.Chunk(examples, 2) {
 		if usesCredentials(pair[0]) {
 			continue // TestThePageWorksWithTLSAndCredentials runs it
 		}
 		command := strings.ReplaceAll(pair[0].Text, "http://127.0.0.1:7420", node.URL)
+		command = pageRunID.ReplaceAllString(command, run)
 		got, err := exec.Command("sh", "-c", pageSessionID.ReplaceAllString(command, session)).Output()
 		if err != nil || !isShown(got, pair[1]) {
 			t.Fatalf("line %d prints (error: %v)\n%s\nand the page shows\n%s", pair[0].Line, err, got, pair[1].Text)
 		}
 		if session == "" {
-			session = string(pageSessionID.Find(got))
+			session, run = string(pageSessionID.Find(got)), string(pageRunID.Find(got))
 		}
 	}
 }
@@ -295,7 +297,7 @@ func TestThePagesProgramsReleaseOnlyTheirOwnGrant(t *testing.T) {
 	k := newCaller(t, c)
 	for _, p := range pagePrograms(t) {
 		h := p.hold(t, p.name, c.URLs())
-		stronger := api.LockAcquire{Ref: p.name, RunID: k.lock(p.name).Holders[0].RunID, Scope: api.Tree}
+		stronger := api.LockAcquire{Ref: p.name, Persistent: true, RunID: k.lock(p.name).Holders[0].RunID, Scope: api.Tree}
 		k.post(http.StatusOK, "/v1/locks/acquire", stronger) // gives the hold a new fencing token
 		h.finish(t)
 		if k.lock(p.name).HolderCount == 0 {
@@ -450,7 +452,7 @@ func TestThePagesProgramsKeepTheirOwnDeadline(t *testing.T) {
 	t.Parallel()
 	c := real.Start(t, binaries, 1)
 	k, urls := newCaller(t, c), loseWaits(t, c.Nodes[0])
-	k.post(http.StatusOK, "/v1/locks/acquire", api.LockAcquire{Ref: "busy", RunID: "other"})
+	k.post(http.StatusOK, "/v1/locks/acquire", api.LockAcquire{Ref: "busy", Persistent: true, RunID: "other"})
 	var waiting []*holding
 	for _, p := range pagePrograms(t) {
 		p.wait = "5"

@@ -173,7 +173,7 @@ func checkLevel3(t *testing.T, k *caller, base string) {
 func checkLevel3Requests(t *testing.T, k *caller) {
 	t.Helper()
 	for _, base := range []string{"snapshot", "log"} {
-		next := k.acquireLock(api.LockAcquire{Ref: base + "/failed", RunID: "next"})
+		next := k.acquireLock(api.LockAcquire{Ref: base + "/failed", Persistent: true, RunID: "next"})
 		if next.Locks[0].PreviousFailure == nil {
 			t.Errorf("the next holder is not told of the failure: %+v", next)
 		}

@@ -92,7 +92,7 @@ func TestTheClusterKeyIsChangedInThreeRounds(t *testing.T) {
 		}
 	}
 	for _, n := range c.Nodes {
-		if status, text := post(t, c, n, "/v1/keys/acquire", api.KeyAcquire{Key: "kept", RunID: "run-2"}); status != http.StatusConflict {
+		if status, text := post(t, c, n, "/v1/keys/acquire", api.KeyAcquire{Key: "kept", Persistent: true, RunID: "run-2"}); status != http.StatusConflict {
 			t.Errorf("%s: %d %s", n.Name, status, text)
 		}
 	}

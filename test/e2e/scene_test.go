@@ -39,7 +39,7 @@ func newScene(t *testing.T, isJoined bool) *scene {
 	}
 	s.n1, s.n2, s.n3 = s.c.Nodes[0], s.c.Nodes[1], s.c.Nodes[2]
 	s.lockctl(s.n1, 0, "", "snapshot", "save", s.backup)
-	s.lockctl(s.n1, 0, "", "key", "acquire", "today", "--run-id=after-the-backup")
+	s.lockctl(s.n1, 0, "", "key", "acquire", "--persistent", "today", "--run-id=after-the-backup")
 	s.c.AwaitEqualTables(time.Minute, s.c.Nodes...)
 	return s
 }

@@ -47,14 +47,14 @@ func TestASessionThatIsKeptAliveOutlivesItsTTLAndTheLeader(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	k.refused(api.CodeOccupied, "/v1/locks/acquire", api.LockAcquire{Ref: "r", RunID: "other"})
+	k.refused(api.CodeOccupied, "/v1/locks/acquire", api.LockAcquire{Ref: "r", Persistent: true, RunID: "other"})
 }
 
 func TestAQueuedRequestIsGrantedWithTheRelease(t *testing.T) {
 	c := real.Start(t, binaries, 3)
 	k := newCaller(t, c)
 	for _, node := range c.Nodes {
-		k.acquireLock(api.LockAcquire{Ref: "r", RunID: "first"})
+		k.acquireLock(api.LockAcquire{Ref: "r", Persistent: true, RunID: "first"})
 		granted := make(chan time.Time, 1)
 		go func() {
 			r, err := newCaller(t, c).only(node).attempt(http.MethodPost, "/v1/locks/acquire",
@@ -76,7 +76,7 @@ func TestAQueuedRequestIsGrantedWithTheRelease(t *testing.T) {
 
 func TestAWaitingRequestKeepsItsPlaceOnAnotherNode(t *testing.T) {
 	k := newCaller(t, real.Start(t, binaries, 3))
-	k.acquireLock(api.LockAcquire{Ref: "r", RunID: "first"})
+	k.acquireLock(api.LockAcquire{Ref: "r", Persistent: true, RunID: "first"})
 	session, now := k.openSession(time.Minute), api.Duration(0)
 	ask := api.LockAcquire{Ref: "r", RunID: "second", Session: session, Wait: api.Duration(time.Minute), Poll: &now}
 	for range 3 {

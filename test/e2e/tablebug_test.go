@@ -60,7 +60,7 @@ func exitsAt(t *testing.T, n *real.Node, work string) string {
 
 // sendPoison sends the acquire that hits the bug. A node that exits may not respond.
 func sendPoison(k *caller) {
-	_, _ = k.attempt(http.MethodPost, "/v1/keys/acquire", api.KeyAcquire{Key: "bad", RunID: "poison"})
+	_, _ = k.attempt(http.MethodPost, "/v1/keys/acquire", api.KeyAcquire{Key: "bad", Persistent: true, RunID: "poison"})
 }
 
 // plannedFlags runs recover without flags, and returns those that the plan asks for.

@@ -181,7 +181,7 @@ func (s *scene) keepOneConnection() {
 func (s *scene) fillTable(bytes int) {
 	const names, length = 64, 500
 	for i := range bytes / (names * length) {
-		ask := api.LockAcquire{RunID: fmt.Sprint("filler-", i)}
+		ask := api.LockAcquire{Persistent: true, RunID: fmt.Sprint("filler-", i)}
 		for j := range names {
 			ask.Refs = append(ask.Refs, api.LockWant{Ref: fmt.Sprintf("%0*d", length, i*names+j)})
 		}
@@ -202,13 +202,13 @@ func TestOneFollowerThatIsShortOfMemoryStopsAllAcquires(t *testing.T) {
 	session := k.openSession(time.Hour)
 	s.fillTable(40 << 20)
 	s.n1.Kill()
-	s.lockctl(s.n2, 0, "", "key", "acquire", "released", "--run-id=r") // so another node leads
+	s.lockctl(s.n2, 0, "", "key", "acquire", "--persistent", "released", "--run-id=r") // so another node leads
 	s.n1.Prefix = []string{"env", "GOMEMLIMIT=100MiB"}
 	s.c.StartAll()
 	s.awaitWarning(s.n2, "n1 reports: acquires are refused")
 	awaitMetrics(s.c, s.n1, `task_failing.task="memory". 1`)
 	for path, body := range map[string]any{
-		"/v1/keys/acquire": api.KeyAcquire{Key: "new", RunID: "r"}, "/v1/sessions": map[string]string{"ttl": "1h"},
+		"/v1/keys/acquire": api.KeyAcquire{Key: "new", Persistent: true, RunID: "r"}, "/v1/sessions": map[string]string{"ttl": "1h"},
 	} {
 		s.c.Await(time.Minute, path+" is refused", func() bool {
 			_, text := post(t, s.c, s.n2, path, body)
@@ -220,7 +220,7 @@ func TestOneFollowerThatIsShortOfMemoryStopsAllAcquires(t *testing.T) {
 	s.lockctl(s.n2, 0, "", "freeze", "prod", "--reason=memory", "--for=1h")
 
 	s.n1.Kill()
-	s.lockctl(s.n2, 0, "", "key", "acquire", "without-n1", "--run-id=r")
+	s.lockctl(s.n2, 0, "", "key", "acquire", "--persistent", "without-n1", "--run-id=r")
 	s.n1.Prefix = nil
 	s.c.StartAll()
 	s.awaitTask("memory", "acquires are refused", false)

@@ -52,7 +52,7 @@ func clientsAfterWrongRecovery(s *scene) {
 	for _, ref := range []string{"a", "b", "c", "d"} {
 		ctl.run(0, "run", "--timeout=30s", ref, "--", "true")
 		ctl.run(0, "freeze", "--timeout=30s", ref, "--reason=incident")
-		s.lockctl(s.n1, 75, "incident", "lock", "acquire", ref, "--run-id=deploy")
+		s.lockctl(s.n1, 75, "incident", "lock", "acquire", "--persistent", ref, "--run-id=deploy")
 	}
 
 	s.awaitStoredCall(s.n3)
@@ -126,7 +126,7 @@ func TestARightfulThawCanBePreparedAndForcedAfterAMinorityHasCalled(t *testing.T
 		s.lockctl(s.n1, 0, "after-the-backup", "list")
 		s.lockctl(s.n1, 0, "stops no job there", "freeze", "prod", "--reason=incident")
 		newTool(t, s.c).run(0, "thaw", "--force", "--now", "--timeout=30s", "--addr="+s.n1.URL)
-		s.lockctl(s.n1, 75, "incident", "lock", "acquire", "prod", "--run-id=deploy")
+		s.lockctl(s.n1, 75, "incident", "lock", "acquire", "--persistent", "prod", "--run-id=deploy")
 	}).run(t)
 }
 

@@ -24,11 +24,11 @@ func TestANewUserIsKnownAtOnceThroughEachNode(t *testing.T) {
 		token := read[api.Credentials](newCaller(t, c).post(200, "/v1/users", api.UserAdd{Name: name, Allow: []string{"lock prod/*"}})).Token
 		as := &real.Node{URL: strings.Replace(n.URL, "://", "://ci:"+token+"@", 1)}
 		for ref, want := range map[string]int{"prod/x": 200, "prod": 403, "production": 403} {
-			if status, text := post(t, c, as, "/v1/locks/acquire", api.LockAcquire{Ref: ref, Mode: api.Shared, RunID: "r"}); status != want {
+			if status, text := post(t, c, as, "/v1/locks/acquire", api.LockAcquire{Ref: ref, Mode: api.Shared, Persistent: true, RunID: "r"}); status != want {
 				t.Errorf("%s through %s: %d %s", ref, n.Name, status, text)
 			}
 		}
-		if status, text := post(t, c, as, "/v1/keys/acquire", api.KeyAcquire{Key: "prod/x", RunID: "r"}); status != 403 {
+		if status, text := post(t, c, as, "/v1/keys/acquire", api.KeyAcquire{Key: "prod/x", Persistent: true, RunID: "r"}); status != 403 {
 			t.Errorf("the key through %s: %d %s", n.Name, status, text)
 		}
 	}

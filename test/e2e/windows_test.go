@@ -14,9 +14,9 @@ func TestWindowsSlotsAndSupersededAnswersOutliveTheLeader(t *testing.T) {
 	c := real.Start(t, binaries, 3, "--timing-multiplier=2")
 	k, began, long := newCaller(t, c), time.Now(), api.Duration(time.Minute)
 	const acquire, window = "/v1/keys/acquire", 10 * time.Second
-	k.post(http.StatusOK, acquire, api.KeyAcquire{Key: "nightly", RunID: "first", MinHold: api.Duration(window)})
+	k.post(http.StatusOK, acquire, api.KeyAcquire{Key: "nightly", Persistent: true, RunID: "first", MinHold: api.Duration(window)})
 	for _, run := range []string{"zero", "one"} {
-		k.post(http.StatusOK, acquire, api.KeyAcquire{Key: "pool", RunID: run, Limit: 2})
+		k.post(http.StatusOK, acquire, api.KeyAcquire{Key: "pool", Persistent: true, RunID: run, Limit: 2})
 	}
 	k.post(http.StatusOK, "/v1/keys/release", api.KeyRelease{Key: "pool", RunID: "zero"})
 	session := k.openSession(time.Hour)

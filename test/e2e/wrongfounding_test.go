@@ -155,7 +155,7 @@ func recoverKilled(s *scene) {
 // recoverWhileDown picks the member with the oldest data. No node can tell that from a recovery that was needed.
 func recoverWhileDown(s *scene) {
 	s.n3.Kill()
-	s.lockctl(s.n1, 0, "", "key", "acquire", "newest", "--run-id=unknown-to-n3")
+	s.lockctl(s.n1, 0, "", "key", "acquire", "--persistent", "newest", "--run-id=unknown-to-n3")
 	s.n1.Kill()
 	s.n2.Kill()
 	beginAnew(s.T, s.c, s.n3, "recover", "--apply")

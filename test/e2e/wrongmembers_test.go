@@ -77,7 +77,7 @@ func replaceWrongMember(s *scene) {
 	s.n2, s.n3 = s.n3, s.n2
 	s.join(s.n2, line)
 	s.n3.ExitCode()
-	s.lockctl(s.n1, 0, "", "key", "acquire", "meanwhile", "--run-id=r")
+	s.lockctl(s.n1, 0, "", "key", "acquire", "--persistent", "meanwhile", "--run-id=r")
 	s.replace(s.n3)
 }
 

@@ -161,7 +161,7 @@ func (a attempt) run(t *testing.T) {
 	s.c.StartAll()
 	for _, n := range s.c.Nodes {
 		s.lockctl(n, 0, "after-the-backup", "key", "get", "today")
-		s.lockctl(n, 0, "", "key", "acquire", "tomorrow", "--run-id=after-the-steps")
+		s.lockctl(n, 0, "", "key", "acquire", "--persistent", "tomorrow", "--run-id=after-the-steps")
 	}
 }
 

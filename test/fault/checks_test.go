@@ -66,7 +66,7 @@ func (r *trial) awaitFirstGrant(healed time.Time) time.Duration {
 		all.Go(func() {
 			for try := 1; ctx.Err() == nil; try++ {
 				a := c.send(ctx, answerTime, http.MethodPost, n.URL, "/v1/keys/acquire",
-					api.KeyAcquire{Key: fmt.Sprintf("probe-%s-%d", n.Name, try), RunID: "probe"})
+					api.KeyAcquire{Key: fmt.Sprintf("probe-%s-%d", n.Name, try), Persistent: true, RunID: "probe"})
 				if a.outcome() == history.OK {
 					granted <- time.Since(healed)
 					return

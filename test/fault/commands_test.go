@@ -58,7 +58,7 @@ func TestThreeCommandsMakeACluster(t *testing.T) {
 	if took > time.Minute {
 		t.Errorf("it took %v", took)
 	}
-	if !lockctl(1, "key", "acquire", "k", "--run-id", "a") || lockctl(2, "key", "acquire", "k", "--run-id", "b") {
+	if !lockctl(1, "key", "acquire", "--persistent", "k", "--run-id", "a") || lockctl(2, "key", "acquire", "--persistent", "k", "--run-id", "b") {
 		t.Errorf("the cluster does not lock: %s", said)
 	}
 	if !lockctl(1, "user", "add", "ci", "--allow", "lock prod", "--file", "ci.lockd") {

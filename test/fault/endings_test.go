@@ -196,7 +196,7 @@ func (p *prober) private(key string) (from, to time.Time, err error) {
 
 // waited lets an acquire with a TTL wait for longer than that TTL.
 func (p *prober) waited(key string) (from, to time.Time, err error) {
-	first := api.KeyAcquire{Key: key, RunID: key + "-first"}
+	first := api.KeyAcquire{Key: key, Persistent: true, RunID: key + "-first"}
 	if err := p.ask(0, "/v1/keys/acquire", first, nil); err != nil {
 		return from, to, err
 	}
@@ -217,7 +217,7 @@ func (p *prober) waited(key string) (from, to time.Time, err error) {
 
 func (p *prober) windowed(key string) (from, to time.Time, err error) {
 	from = time.Now()
-	err = p.ask(0, "/v1/keys/acquire", api.KeyAcquire{Key: key, RunID: key, MinHold: api.Duration(probeDelay)}, nil)
+	err = p.ask(0, "/v1/keys/acquire", api.KeyAcquire{Key: key, Persistent: true, RunID: key, MinHold: api.Duration(probeDelay)}, nil)
 	if to = time.Now(); err == nil {
 		err = p.ask(2, "/v1/keys/release", api.KeyRelease{Key: key, RunID: key}, nil)
 	}
@@ -281,7 +281,7 @@ func (p *prober) rotated(key string) (from, to time.Time, err error) {
 			err = user.ask(node, path, body, into)
 		}
 	}
-	ask(0, "/v1/keys/acquire", api.KeyAcquire{Key: key, RunID: key}, nil)
+	ask(0, "/v1/keys/acquire", api.KeyAcquire{Key: key, Persistent: true, RunID: key}, nil)
 	ask(0, "/v1/users", api.UserAdd{Name: key, Allow: []string{"lock *"}}, &credentials)
 	askAsUser(0, "/v1/sessions", api.SessionOpen{TTL: api.Duration(drainTime)}, &opened)
 	wanted := api.KeyAcquire{

@@ -120,7 +120,7 @@ func (o *outage) isHeld(key string) bool {
 // This fails if clientGone in cmd/lockd/internal/daemon grows.
 func TestNoCopyOfACommandOutlastsTheTimeoutOfTheManual(t *testing.T) {
 	o := newOutage(t)
-	early, late := api.KeyAcquire{Key: "early", RunID: "a"}, api.KeyAcquire{Key: "late", RunID: "b"}
+	early, late := api.KeyAcquire{Key: "early", Persistent: true, RunID: "a"}, api.KeyAcquire{Key: "late", Persistent: true, RunID: "b"}
 	first, second := o.connect(), o.connect()
 	lastHeard := time.Now()
 	o.pull()

@@ -27,7 +27,7 @@ func TestLocksStayWhenAllNodesMoveBehindASlowNameServer(t *testing.T) {
 	t.Setenv("LOCKD_CREDENTIALS", real.Credentials())
 	acquire := func(prefix []string, url, run string, want int) {
 		t.Helper()
-		line := slices.Concat(prefix, []string{binaries.Lockctl(), "key", "acquire", "kept", "--timeout=30s", "--run-id", run, "--addr", url})
+		line := slices.Concat(prefix, []string{binaries.Lockctl(), "key", "acquire", "--persistent", "kept", "--timeout=30s", "--run-id", run, "--addr", url})
 		cmd := exec.Command(line[0], line[1:]...)
 		if out, _ := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != want {
 			t.Errorf("%s: %v, want %d: %s", url, cmd.ProcessState, want, out)

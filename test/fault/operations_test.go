@@ -69,7 +69,7 @@ var around = map[string]struct {
 	// isSlow says that only a long test repeats the section.
 	isSlow bool
 }{
-	"Install":      {after: `n1$ lockctl key get kept | grep first || lockctl key acquire kept --run-id first`},
+	"Install":      {after: `n1$ lockctl key get kept | grep first || lockctl key acquire --persistent kept --run-id first`},
 	"Add machines": {after: `n5? lockctl status 2>&1 | grep '5 of 5 voters'`},
 	"Move to new addresses": {
 		before: `n3$ change_address() { ip -4 addr flush dev eth0 && ip addr add 10.0.0.13/24 dev eth0; }`,

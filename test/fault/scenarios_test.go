@@ -224,7 +224,7 @@ func cutFollower(r *trial, n int) func() {
 			r.Fatalf("%s has committed nothing for %v", leader.Name, lagTime)
 		}
 		a := filler.send(r.Context(), answerTime, http.MethodPost, leader.URL, "/v1/keys/acquire",
-			api.KeyAcquire{Key: fmt.Sprint("probe-filler-", index), RunID: "probe"})
+			api.KeyAcquire{Key: fmt.Sprint("probe-filler-", index), Persistent: true, RunID: "probe"})
 		if a.Index() > index {
 			index, grown = a.Index(), time.Now()
 		}

@@ -157,7 +157,7 @@ func (r *trial) holdForever(ctx context.Context) {
 		op := w.op(history.Acquire, []history.Want{{Name: history.Key(fmt.Sprintf("keep-%d", n))}})
 		op.Run = fmt.Sprintf("keeper-%d", n)
 		a := w.caller.send(context.Background(), answerTime, http.MethodPost, w.node(n%5 == 0), "/v1/keys/acquire",
-			api.KeyAcquire{Key: op.Wants[0].Name.Text(), RunID: op.Run})
+			api.KeyAcquire{Key: op.Wants[0].Name.Text(), Persistent: true, RunID: op.Run})
 		outcome := a.outcome()
 		op.Node, op.Index, op.Exact = a.Node(), a.Index(), true
 		addAnswer(&op, a, outcome)

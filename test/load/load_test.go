@@ -116,7 +116,7 @@ func client(c *real.Cluster, id, operations int) (sum count) {
 	for done := 0; done < operations; {
 		key := fmt.Sprintf("key-%d", random.IntN(keys))
 		var got api.KeyAcquired
-		status, _, err := post(c, random, "/v1/keys/acquire", api.KeyAcquire{Key: key, RunID: run}, &got)
+		status, _, err := post(c, random, "/v1/keys/acquire", api.KeyAcquire{Key: key, Persistent: true, RunID: run}, &got)
 		done++
 		switch {
 		case err != nil:

@@ -24,7 +24,7 @@ const chatCheck = `
 	start() { LOCKD_CREDENTIALS=chat bash lockd-chat.sh 2>>log & watcher=$!; }
 	stop() { kill $(pgrep -P $watcher lockctl); wait $watcher; } 2>/dev/null
 	lose() {
-		fence=$(lockctl lock acquire $1 --run-id job -o json | jq '.locks[0].token')
+		fence=$(lockctl lock acquire --persistent $1 --run-id job -o json | jq '.locks[0].token')
 		LOCKD_CREDENTIALS=ann lockctl break $1 --token $fence --reason "$2" &>/dev/null
 	}
 	start; await 'lose prod/ready test; cp last-event first-event && test -s first-event'

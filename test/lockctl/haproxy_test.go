@@ -135,7 +135,7 @@ func (b *balancer) writeCertificates() {
 }
 
 func (b *balancer) checkClientAddress() {
-	b.want(http.StatusOK, "/v1/locks/acquire", `{"ref":"address","run_id":"r"}`)
+	b.want(http.StatusOK, "/v1/locks/acquire", `{"ref":"address","persistent":true,"run_id":"r"}`)
 	if got := b.want(http.StatusOK, "/v1/locks/address", ""); !strings.Contains(string(got), `"host":"127.0.0.2"`) {
 		b.t.Errorf("the hold does not name the client's address: %s", got)
 	}
@@ -181,7 +181,7 @@ func (b *balancer) stall(cluster *real.Cluster) {
 	written := make(chan struct{})
 	go func() {
 		defer close(written)
-		b.call("/v1/locks/acquire", `{"ref":"stalled","run_id":"r"}`)
+		b.call("/v1/locks/acquire", `{"ref":"stalled","persistent":true,"run_id":"r"}`)
 	}()
 	b.t.Cleanup(func() { <-written })
 	b.await("no node is ready", func() bool {

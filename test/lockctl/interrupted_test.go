@@ -39,7 +39,7 @@ func TestAnAcquireThatIsGrantedAfterItsSignalIsGivenBack(t *testing.T) {
 	}))
 	defer proxy.Close()
 	defer pass()
-	runSteps(t, cluster, shellSteps("lockctl resource set new >log; lockctl lock acquire old ended --run-id job >log"))
+	runSteps(t, cluster, shellSteps("lockctl resource set new >log; lockctl lock acquire --persistent old ended --run-id job >log"))
 
 	acquire := exec.CommandContext(t.Context(), binaries.Lockctl(),
 		strings.Fields("lock acquire old ended new --run-id job --ttl 30m --wait 1h --timeout 1m --addr "+proxy.URL)...)

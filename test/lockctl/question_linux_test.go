@@ -99,7 +99,7 @@ func TestADoubtfulCommandAsksAtATerminal(t *testing.T) {
 		{run, "no\n", 64, true, false},
 		{run, "YES\n", 0, true, true},
 		{"lockctl run --any 1 --reason training $N-a $N-b $N-c -- lockctl run $N -- true", "", 0, false, true},
-		{`eval "$(lockctl lock acquire $N --export --reason two $N-words)"`, "n\n", 64, true, false},
+		{`eval "$(lockctl lock acquire --persistent $N --export --reason two $N-words)"`, "n\n", 64, true, false},
 		// CMD gets what is typed after the answer.
 		{`lockctl run $N ssh -- sh -c 'read line; test "$line" = next'`, "y\nnext\n", 0, true, true},
 		// Input that is already waiting belongs to CMD, and so does its end.

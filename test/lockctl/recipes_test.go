@@ -40,7 +40,7 @@ var recipes = map[string]struct{ needs, check string }{
 // ciSystems is like recipes, for the files in docs/lockctl/deploys.md.
 var ciSystems = map[string]struct{ needs, check string }{
 	"GitLab": {"", `
-		lockctl lock acquire prod/shop --run-id first >/dev/null
+		lockctl lock acquire --persistent prod/shop --run-id first >/dev/null
 		for push in $(seq 9); do
 			(CI_PIPELINE_IID=$push sh -c "$(sed -n '/script:/,$s/^ *- //p' .gitlab-ci.yml)" 2>>log; echo $? >>codes) &
 		done
@@ -53,7 +53,7 @@ var ciSystems = map[string]struct{ needs, check string }{
 	"GitHub": {"", `
 		sed '1,/run: |/d' deploy.yml >step.sh; export SECRET=$(cat credentials) RUNNER_TEMP=$PWD
 		step='env --default-signal=INT -u LOCKD_ADDR -u LOCKD_TOKEN GITHUB_RUN_NUMBER=7 bash -e step.sh'
-		lockctl lock acquire prod/shop --run-id first >/dev/null
+		lockctl lock acquire --persistent prod/shop --run-id first >/dev/null
 		mkdir older; RUNNER_TEMP=older $step 2>older/log & older=$!; await 'grep waiting older/log'
 		$step 2>log & await 'grep waiting log'; kill -INT $! # as the runner cancels a step
 		wait $older; test $? = 75 || echo the run that gave up is not red
@@ -104,7 +104,7 @@ const jenkinsCheck = `
 
 	build; wait $step || cat log
 	lockctl history prod/shop -o json | grep -q $BUILD_URL || echo no link to the build
-	lockctl lock acquire prod/shop --run-id first >/dev/null
+	lockctl lock acquire --persistent prod/shop --run-id first >/dev/null
 	build; await 'grep waiting log'; abort
 	await 'lockctl list prod/shop -o plain | cut -f4 | grep -x 0'
 	lockctl lock release prod/shop --run-id first >/dev/null

@@ -90,7 +90,7 @@ func useAll(cfg client.Config, name string) error {
 		{"lock", func(ctx context.Context) (err error) { guard, err = c.Lock(ctx, name); return err }},
 		{"list", func(ctx context.Context) error { _, err := c.LockList(ctx, client.Page{}); return err }},
 		{"acquire", func(ctx context.Context) error {
-			_, err := c.KeyAcquire(ctx, api.KeyAcquire{Key: name, RunID: name})
+			_, err := c.KeyAcquire(ctx, api.KeyAcquire{Key: name, Persistent: true, RunID: name})
 			return err
 		}},
 		{"give back", func(ctx context.Context) error {

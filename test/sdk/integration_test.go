@@ -302,7 +302,7 @@ func TestEventsReportAcquireAndRelease(t *testing.T) {
 
 func TestAHoldWithoutASessionShowsTheProgram(t *testing.T) {
 	ctx, c := within(t), connect(t)
-	must[*api.KeyAcquired](t)(c.KeyAcquire(ctx, api.KeyAcquire{Key: "named", RunID: "named/run"}))
+	must[*api.KeyAcquired](t)(c.KeyAcquire(ctx, api.KeyAcquire{Key: "named", Persistent: true, RunID: "named/run"}))
 	held := must[*api.KeyState](t)(c.KeyGet(ctx, "named"))
 	if want := client.DefaultConfig().Name; held.Holders[0].Client.Name != want {
 		t.Errorf("held by %+v, want %s", held.Holders[0].Client, want)
@@ -313,7 +313,7 @@ func TestReadsJoinThePagesOfALongAnswer(t *testing.T) {
 	ctx, c := within(t), connect(t)
 	const times, many = 7, 7 * api.MaxRefs
 	for i := range times {
-		ask := api.LockAcquire{RunID: "many/run", Reason: strings.Repeat("r", 500)}
+		ask := api.LockAcquire{Persistent: true, RunID: "many/run", Reason: strings.Repeat("r", 500)}
 		for j := range api.MaxRefs {
 			ask.Refs = append(ask.Refs, api.LockWant{Ref: fmt.Sprintf("many/%d-%d", i, j)})
 		}

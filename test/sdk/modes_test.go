@@ -139,7 +139,7 @@ func TestAnAuditEndsTheGuardsThatNeedMoreThanTheHoldHas(t *testing.T) {
 	tree := must[*client.Guard](t)(c.Lock(ctx, "weaker", run, client.Tree()))
 	downgrade := api.LockDowngrade{Ref: "weaker", RunID: "weaker", Scope: api.Node}
 	elsewhere(t, http.MethodPost, "/v1/locks/downgrade", downgrade)
-	must[*api.LockAcquired](t)(c.LockAcquire(ctx, api.LockAcquire{Ref: "weaker", RunID: "weaker"}))
+	must[*api.LockAcquired](t)(c.LockAcquire(ctx, api.LockAcquire{Ref: "weaker", Persistent: true, RunID: "weaker"}))
 	if err := tree.Release(ctx); !errors.Is(err, client.ErrTaken) {
 		t.Errorf("the guard of the tree says %v", err)
 	}

@@ -237,7 +237,7 @@ func TestAWaiterQueuesAgainAfterItsSessionButNotAfterItsRemoval(t *testing.T) {
 func TestAHoldForEndsByItselfAndIsNoLoss(t *testing.T) {
 	ctx, c, prefix := within(t), connect(t), rand.Text() // the losses of an earlier run of this test stay
 	refs := []client.Ref{{Ref: prefix + "/a"}, {Ref: prefix + "/b"}, {Ref: prefix + "/c"}}
-	ask := api.LockAcquire{Refs: refs, RunID: t.Name(), Reason: "Firmware"}
+	ask := api.LockAcquire{Refs: refs, Persistent: true, RunID: t.Name(), Reason: "Firmware"}
 	ask.HoldFor = api.Duration(5 * time.Second) // the breaks must come first
 	for _, l := range must[*api.LockAcquired](t)(c.LockAcquire(ctx, ask)).Locks[:2] {
 		must[*api.BrokenAnswer](t)(c.LockBreak(ctx, api.LockBreak{Ref: l.Ref, Token: l.Token, Reason: "x"}))

@@ -67,7 +67,7 @@ func TestADeadlineTellsContentionFromAnOutage(t *testing.T) {
 	nodes := must[[]*lockd](t)(startCluster(1))
 	ctx := within(t)
 	holder := openAt(t, []string{nodes[0].url})
-	must[*api.LockAcquired](t)(holder.LockAcquire(ctx, api.LockAcquire{Ref: "a", RunID: "r"}))
+	must[*api.LockAcquired](t)(holder.LockAcquire(ctx, api.LockAcquire{Ref: "a", Persistent: true, RunID: "r"}))
 	var clients []*client.Client
 	for _, isPlain := range []bool{false, true} {
 		clients = append(clients, must[*client.Client](t)(client.New(client.Config{

@@ -97,7 +97,7 @@ func (lockd) term(n *real.Node) (term uint64) {
 
 func (lockd) acquire(c caller, key string) (uint64, error) {
 	var got api.KeyAcquired
-	err := c.post("/v1/keys/acquire", api.KeyAcquire{Key: key, RunID: key}, &got)
+	err := c.post("/v1/keys/acquire", api.KeyAcquire{Key: key, Persistent: true, RunID: key}, &got)
 	if refusalIn(err).status == http.StatusConflict {
 		return 0, fmt.Errorf("%w: %w for a new key", errUntrue, err)
 	}

@@ -159,7 +159,7 @@ func (w *world) isolateUntilSnapshot(a, b, c string) {
 func (w *world) flood(node string, cycles int) {
 	for n := 0; n < cycles && !w.isOver(); n++ {
 		run := w.run("flood")
-		w.send(node, http.MethodPost, "/v1/keys/acquire", api.KeyAcquire{Key: run, RunID: run}, time.Second)
+		w.send(node, http.MethodPost, "/v1/keys/acquire", api.KeyAcquire{Key: run, Persistent: true, RunID: run}, time.Second)
 		w.send(node, http.MethodPost, "/v1/keys/release", api.KeyRelease{Key: run, RunID: run}, time.Second)
 	}
 }
@@ -377,7 +377,7 @@ func (w *world) recoverAt(nodes []string, after string) {
 	limit := 2*w.election() + time.Second
 	for key := w.run("probe"); !w.isOver(); {
 		node := nodes[w.rng.IntN(len(nodes))]
-		a := w.send(node, http.MethodPost, "/v1/keys/acquire", api.KeyAcquire{Key: key, RunID: key}, 500*time.Millisecond)
+		a := w.send(node, http.MethodPost, "/v1/keys/acquire", api.KeyAcquire{Key: key, Persistent: true, RunID: key}, 500*time.Millisecond)
 		if a.ok() {
 			took := time.Since(healed)
 			w.slowestOf(took)

@@ -17,7 +17,7 @@ func untuned(*cluster.Config) {}
 // takeKey acquires the key with a new run and reports whether it was granted.
 func (w *world) takeKey(node, key string, limit time.Duration) bool {
 	from, run := w.checker.begin(), w.run("taker")
-	a := w.send(node, http.MethodPost, "/v1/keys/acquire", api.KeyAcquire{Key: key, RunID: run}, limit)
+	a := w.send(node, http.MethodPost, "/v1/keys/acquire", api.KeyAcquire{Key: key, Persistent: true, RunID: run}, limit)
 	if !a.ok() {
 		return false
 	}
@@ -160,7 +160,7 @@ func TestForwardedReleaseWhoseAnswerIsLostIsNotSentAgain(t *testing.T) {
 	inWorld(t, untuned, func(w *world) {
 		leader := w.leader()
 		follower := w.followers(leader)[0]
-		take := api.KeyAcquire{Key: "k", RunID: w.run("owner")}
+		take := api.KeyAcquire{Key: "k", Persistent: true, RunID: w.run("owner")}
 		if a := w.send(follower, http.MethodPost, "/v1/keys/acquire", take, time.Second); !a.ok() {
 			t.Fatalf("no grant in calm times: %s", a.Body)
 		}

@@ -57,9 +57,10 @@ func (c *worker) takeKeys() {
 	w := c.world
 	for w.sleep(time.Duration(c.rng.IntN(2*thinkMS)) * time.Millisecond) {
 		n := keys[c.rng.IntN(len(keys))]
-		r := api.KeyAcquire{Key: n.text, RunID: w.run(c.name), Limit: uint32(n.limit), Poll: c.poll()}
+		r := api.KeyAcquire{Key: n.text, Persistent: true, RunID: w.run(c.name), Limit: uint32(n.limit), Poll: c.poll()}
 		if c.rng.IntN(2) == 0 {
 			r.TTL, r.Wait = api.Duration(sessionTTLs[c.rng.IntN(len(sessionTTLs))]), api.Duration(time.Second)
+			r.Persistent = false
 		}
 		asked := time.Now()
 		a, again, from := c.acquire("/v1/keys/acquire", r.RunID, time.Duration(r.Wait), r)

@@ -11,6 +11,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -51,7 +52,15 @@ func (h *harness) withdraw(user string) {
 
 func (h *harness) acquire(fields string) *answer {
 	h.t.Helper()
-	return h.post("/v1/locks/acquire", "{"+fields+"}")
+	return h.post("/v1/locks/acquire", lasting("{"+fields+"}"))
+}
+
+// lasting makes the body of an acquire ask for a persistent hold, unless it names a lifetime.
+func lasting(body string) string {
+	if regexp.MustCompile(`"(ttl|session|persistent|hold_for|extend)":`).MatchString(body) {
+		return body
+	}
+	return `{"persistent":true,` + body[1:]
 }
 
 // shows fails the test unless the body has all of want, and not the word "secret".

@@ -54,10 +54,10 @@ var badBodies = []struct{ path, body, field string }{
 	{"/v1/keys/acquire", `{"key":"k","run_id":"r","poll":"-1s"}`, "poll"},
 	{"/v1/keys/acquire", `{"key":"k","run_id":"r","poll":"61m"}`, "poll"},
 	{"/v1/keys/acquire", `{"key":"k","run_id":"r","session":""}`, "session"},
-	{"/v1/keys/acquire", `{"key":"k","run_id":"r","seq":1}`, "seq"},
+	{"/v1/keys/acquire", `{"key":"k","run_id":"r","persistent":true,"seq":1}`, "seq"},
 	{"/v1/keys/acquire", `{"key":"k","run_id":"r","seq":0,"session":"S"}`, "seq"},
-	{"/v1/keys/acquire", `{"key":"k","run_id":"r","acked":1}`, "acked"},
-	{"/v1/keys/acquire", `{"key":"k","run_id":"r","done":[1]}`, "done"},
+	{"/v1/keys/acquire", `{"key":"k","run_id":"r","persistent":true,"acked":1}`, "acked"},
+	{"/v1/keys/acquire", `{"key":"k","run_id":"r","persistent":true,"done":[1]}`, "done"},
 	{"/v1/keys/acquire", `{"key":"k","run_id":"r","session":"S","done":[1,"2"]}`, "done[1]"},
 	{"/v1/keys/acquire", `{"key":"k","run_id":"r","reason":"` + strings.Repeat("x", 513) + `"}`, "reason"},
 	{"/v1/keys/acquire", `{"key":"k","run_id":"r","reason":"\u001b[2J"}`, "reason"},
@@ -285,7 +285,7 @@ func TestBadPathsAndQueriesAreRefusedByField(t *testing.T) {
 
 func TestABodyThatIsNotJSONIsRefusedWithTheRemedy(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
-		const body = `{"key":"k","run_id":"r"}`
+		const body = `{"key":"k","run_id":"r","ttl":"1m"}`
 		for _, media := range []string{"application/x-www-form-urlencoded", "text/plain", "application/xml", "nonsense"} {
 			p := h.call(t.Context(), http.MethodPost, "/v1/keys/acquire", body, "Content-Type", media).problem(api.CodeUnsupportedMediaType)
 			if !strings.Contains(p.Detail, "-H 'Content-Type: application/json'") {
@@ -305,7 +305,7 @@ func TestABodyOver64KiBIsRefused(t *testing.T) {
 		for _, size := range []int{api.MaxBodyBytes + 1, 10 << 20} {
 			h.post("/v1/keys/acquire", `{"key":"`+strings.Repeat("k", size)).problem(api.CodeTooLarge)
 		}
-		fits := `{"key":"k","run_id":"r"}`
+		fits := `{"key":"k","run_id":"r","ttl":"1m"}`
 		h.post("/v1/keys/acquire", fits+strings.Repeat(" ", api.MaxBodyBytes-len(fits))).is(200)
 		if after, _ := h.version(); after != index+1 {
 			t.Errorf("applied %d commands, want 1", after-index)
@@ -319,7 +319,7 @@ func TestUnknownPathsAndMethodsAreProblems(t *testing.T) {
 			h.get(path).problem(api.CodeNotFound)
 		}
 		for _, c := range []struct{ method, path, allow string }{
-			{"PUT", "/v1/keys/acquire", "GET, HEAD, POST"},
+			{"PUT", "/v1/keys/acquire", "POST"},
 			{"DELETE", "/v1/keys/k", "GET, HEAD"},
 			{"POST", "/v1/status", "GET, HEAD"},
 			{"PUT", "/v1/runs/r", "DELETE, GET, HEAD"},
@@ -337,7 +337,7 @@ func TestUnknownPathsAndMethodsAreProblems(t *testing.T) {
 
 func TestAWebPageOfAnotherOriginMayNotChangeLocks(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
-		const body = `{"key":"k","run_id":"r"}`
+		const body = `{"key":"k","run_id":"r","ttl":"1m"}`
 		h.call(t.Context(), http.MethodPost, "/v1/keys/acquire", body, "Sec-Fetch-Site", "cross-site").problem(api.CodeForbidden)
 		h.call(t.Context(), http.MethodPost, "/v1/keys/acquire", body, "Origin", "http://evil.test").problem(api.CodeForbidden)
 		h.call(t.Context(), http.MethodPost, "/v1/keys/acquire", body, "Sec-Fetch-Site", "same-origin").is(200)

@@ -70,7 +70,7 @@ func (c *rawClient) isCut() bool {
 // waitingAcquire is a request for the key k, which another run holds.
 func (s *served) waitingAcquire(fields string) string {
 	s.t.Helper()
-	s.post("/v1/keys/acquire", `{"key":"k","run_id":"holder"}`).is(200)
+	s.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"holder"}`).is(200)
 	body := `{"key":"k","run_id":"waiter","ttl":"10s","wait":"2h"` + fields + `}`
 	return "POST /v1/keys/acquire HTTP/1.1\r\nHost: localhost\r\nContent-Length: " + text(uint64(len(body))) + "\r\n\r\n" + body
 }
@@ -255,7 +255,7 @@ func TestLongWaitsAndEventStreamsWorkOverHTTP2(t *testing.T) {
 	config := secure(t)
 	withNode(t, func(t *testing.T, h *harness) {
 		s := h.serveOver(config)
-		h.post("/v1/keys/acquire", `{"key":"k","run_id":"a"}`).is(200)
+		h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"a"}`).is(200)
 		events, err := s.client.Get("https://n1/v1/events")
 		if err != nil {
 			t.Fatal(err)
@@ -269,7 +269,7 @@ func TestLongWaitsAndEventStreamsWorkOverHTTP2(t *testing.T) {
 		if got.StatusCode != http.StatusAccepted || got.Proto != "HTTP/2.0" {
 			t.Errorf("%s %s", got.Proto, got.Status)
 		}
-		h.post("/v1/keys/acquire", `{"key":"late","run_id":"c"}`).is(200)
+		h.post("/v1/keys/acquire", `{"key":"late","persistent":true,"run_id":"c"}`).is(200)
 		lines := bufio.NewScanner(events.Body)
 		for !strings.Contains(lines.Text(), `"run_id":"c"`) {
 			if !lines.Scan() {
@@ -298,7 +298,7 @@ func TestAMessageThatDoesNotEndIsGivenUp(t *testing.T) {
 }
 
 func TestRequestsAsProxiesSendThem(t *testing.T) {
-	const body = `{"key":"k","run_id":"r"}`
+	const body = `{"key":"k","run_id":"r","ttl":"1m"}`
 	withNode(t, func(t *testing.T, h *harness) {
 		s := h.serve()
 		for name, c := range map[string]struct {
@@ -307,10 +307,10 @@ func TestRequestsAsProxiesSendThem(t *testing.T) {
 			closes  bool
 		}{
 			"HTTP/1.0 without Host":        {"GET /livez HTTP/1.0\r\n\r\n", 200, true},
-			"HTTP/1.0 with a body":         {"POST /v1/keys/acquire HTTP/1.0\r\nHost: 10.0.0.1\r\nConnection: close\r\nContent-Length: 24\r\n\r\n" + body, 200, true},
+			"HTTP/1.0 with a body":         {"POST /v1/keys/acquire HTTP/1.0\r\nHost: 10.0.0.1\r\nConnection: close\r\nContent-Length: 35\r\n\r\n" + body, 200, true},
 			"HTTP/1.0 with a long body":    {"GET /v1/openapi.yaml HTTP/1.0\r\n\r\n", 200, true},
 			"Connection: close":            {"GET /livez HTTP/1.1\r\nHost: n1\r\nConnection: close\r\n\r\n", 200, true},
-			"a chunked body":               {"POST /v1/keys/acquire HTTP/1.1\r\nHost: n1\r\nTransfer-Encoding: chunked\r\n\r\n18\r\n" + body + "\r\n0\r\n\r\n", 200, false},
+			"a chunked body":               {"POST /v1/keys/acquire HTTP/1.1\r\nHost: n1\r\nTransfer-Encoding: chunked\r\n\r\n23\r\n" + body + "\r\n0\r\n\r\n", 200, false},
 			"the URL as request target":    {"GET http://n1:7410/livez HTTP/1.1\r\nHost: n1:7410\r\n\r\n", 200, false},
 			"HEAD":                         {"HEAD /v1/openapi.yaml HTTP/1.1\r\nHost: n1\r\n\r\n", 200, false},
 			"a token of 21 KB":             {"GET /livez HTTP/1.1\r\nHost: n1\r\nAuthorization: Bearer " + strings.Repeat("t", 21_000) + "\r\n\r\n", 200, false},

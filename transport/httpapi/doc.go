@@ -6,8 +6,9 @@
 //   - routes.go lists every path, with the right that it needs and the function that handles it.
 //   - auth.go finds out who the caller is.
 //   - keys.go, locks.go and sessions.go decode the request into an operation: a command, a query or
-//     a keepalive. They check its values with request.go and acquire.go.
-//   - Package operation carries that out on the node, and exchange.go writes the response.
+//     a keepalive. They check its values with request.go, acquire.go and release.go.
+//   - Package operation carries that out on the node, and exchange.go writes the response. queued.go holds
+//     it back while an acquire waits.
 //
 // The other routes have small handlers of their own, such as those in users.go and events.go. The
 // types of all bodies are in package api, which also describes them in openapi.yaml.

@@ -50,7 +50,7 @@ func (w worker) body(fields string) string {
 
 func (w worker) acquire(fields string) *answer {
 	w.h.t.Helper()
-	return w.h.post(w.path+"/acquire", w.body(fields))
+	return w.h.post(w.path+"/acquire", lasting(w.body(fields)))
 }
 
 func (w worker) release(fields string) *answer {
@@ -130,7 +130,7 @@ func TestAHoldIsReleasedByItsSessionItsTokenOrItsClient(t *testing.T) {
 
 func TestWaitingDuplicatesAreGrantedOneAtATime(t *testing.T) {
 	withWorkers(t, func(t *testing.T, h *harness, anonymous worker) {
-		h.post(anonymous.path+"/acquire", "{"+anonymous.field+`,"run_id":"other"}`).is(200)
+		h.post(anonymous.path+"/acquire", "{"+anonymous.field+`,"persistent":true,"run_id":"other"}`).is(200)
 		first, second := anonymous.inSession(), anonymous.inSession()
 		var queued api.QueuedAnswer
 		if first.acquire(andWait).is(202).read(&queued); queued.SameRun {

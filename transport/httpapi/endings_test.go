@@ -16,7 +16,7 @@ func (w worker) breakHold(token uint64) *answer {
 // nextRun acquires the worker's name as another run.
 func (w worker) nextRun(fields string) *answer {
 	w.h.t.Helper()
-	return w.h.post(w.path+"/acquire", "{"+w.field+`,"run_id":"next"`+fields+"}")
+	return w.h.post(w.path+"/acquire", lasting("{"+w.field+`,"run_id":"next"`+fields+"}"))
 }
 
 func TestABrokenNameIsBlockedUntilItsHolderLetsGo(t *testing.T) {
@@ -95,14 +95,17 @@ func TestEveryHolderIsToldOfAWritersCrashUntilAWriterHasFinished(t *testing.T) {
 			{"shared", `,"failure":"the data is torn"`, true},
 			{"exclusive", `,"unfinished":true`, true},
 			{"exclusive", "", true},
+			{"exclusive", `,"success":true`, true},
 			{"shared", "", false},
 		} {
 			var grant api.LockAcquired
 			h.acquire(`"ref":"db","run_id":"r","ttl":"1m","mode":"` + c.mode + `"`).is(200).read(&grant)
 			previous := grant.Locks[0].Previous
 			isTold := previous != nil && *previous == api.Previous{RunID: "crashed", End: api.Expired}
-			if isTold != c.isTold {
-				t.Errorf("%+v: previous is %+v", c, previous)
+			failure := grant.Locks[0].PreviousFailure
+			isFailure := failure != nil && *failure == api.PreviousFailure{RunID: "crashed", Failure: "expired"}
+			if isTold != c.isTold || isFailure != c.isTold {
+				t.Errorf("%+v: previous is %+v, and previous_failure %+v", c, previous, failure)
 			}
 			h.post("/v1/locks/release", `{"ref":"db","run_id":"r"`+c.outcome+"}").is(200)
 		}

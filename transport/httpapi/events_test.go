@@ -191,8 +191,8 @@ func TestEventsTellWhatChangesAndResumeBehindAnID(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
 		s := h.serve()
 		live := s.stream("", "")
-		h.post("/v1/keys/acquire", `{"key":"k","run_id":"r","reason":"why"}`).is(200)
-		h.post("/v1/locks/acquire", `{"ref":"a","run_id":"r","scope":"tree","mode":"shared"}`).is(200)
+		h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"r","reason":"why"}`).is(200)
+		h.post("/v1/locks/acquire", `{"ref":"a","persistent":true,"run_id":"r","scope":"tree","mode":"shared"}`).is(200)
 		h.post("/v1/keys/release", `{"key":"k","run_id":"r"}`).is(200)
 		first, a := live.event()
 		_, b := live.event()
@@ -216,9 +216,9 @@ func TestEventsAreFilteredByPrefixAndKind(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
 		s := h.serve()
 		named, kinds := s.stream("?prefix=team/", ""), s.stream("?kind=session_opened,released&kind=leader", "")
-		h.post("/v1/keys/acquire", `{"key":"other","run_id":"r"}`).is(200)
+		h.post("/v1/keys/acquire", `{"key":"other","persistent":true,"run_id":"r"}`).is(200)
 		session := h.open("1m")
-		h.post("/v1/keys/acquire", `{"key":"team/x","run_id":"r"}`).is(200)
+		h.post("/v1/keys/acquire", `{"key":"team/x","persistent":true,"run_id":"r"}`).is(200)
 		h.post("/v1/keys/release", `{"key":"team/x","run_id":"r"}`).is(200)
 		if _, e := named.event(); e.Key != "team/x" || e.Kind != api.EventAcquired {
 			t.Errorf("%+v", e)
@@ -238,7 +238,7 @@ func TestAQuietStreamShowsSignsOfLifeAndMovesItsPlaceOn(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
 		s := h.serve()
 		quiet := s.stream("?prefix=team/", "")
-		h.post("/v1/keys/acquire", `{"key":"other","run_id":"r"}`).is(200)
+		h.post("/v1/keys/acquire", `{"key":"other","persistent":true,"run_id":"r"}`).is(200)
 		begun := time.Now()
 		beat, _ := quiet.next()
 		if waited := time.Since(begun); waited < 9*time.Second || waited > 21*time.Second || beat.comments == "" || beat.data != "" || beat.id == "" {
@@ -331,7 +331,7 @@ func TestAClientThatSendsTooSlowlyIsCutOff(t *testing.T) {
 func TestALongWaitOutlivesTheBoundsOfHeaderAndBody(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
 		s := h.serve()
-		h.post("/v1/keys/acquire", `{"key":"k","run_id":"a"}`).is(200)
+		h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"a"}`).is(200)
 		request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://n1/v1/keys/acquire",
 			strings.NewReader(`{"key":"k","run_id":"b","ttl":"5m","wait":"10m","poll":"5m"}`))
 		if err != nil {

@@ -82,7 +82,7 @@ func withFailingNode(t *testing.T, test func(t *testing.T, h *harness, n *failin
 }
 
 func TestFailuresOfTheNodeSayWhetherTheChangeWasMade(t *testing.T) {
-	const acquire, release = `{"key":"k","run_id":"r"}`, `{"key":"k","run_id":"r"}`
+	const acquire, release = `{"key":"k","run_id":"r","ttl":"1m"}`, `{"key":"k","run_id":"r"}`
 	withFailingNode(t, func(t *testing.T, h *harness, n *failingNode) {
 		session := h.open("1m")
 		withSeq := `{"key":"k","run_id":"r","session":"` + session + `","seq":1}`
@@ -168,12 +168,12 @@ func TestAStaleReadIsRefusedWhenItsAgeIsUnknown(t *testing.T) {
 func TestAPanicIsAnInternalProblemAndTheServerGoesOn(t *testing.T) {
 	withFailingNode(t, func(t *testing.T, h *harness, n *failingNode) {
 		n.crash = "something broke"
-		p := h.post("/v1/keys/acquire", `{"key":"k","run_id":"r"}`).problem(api.CodeInternal)
+		p := h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"r"}`).problem(api.CodeInternal)
 		if strings.Contains(p.Detail, "something broke") || p.Applied != api.AppliedUnknown {
 			t.Errorf("%+v", p)
 		}
 		n.crash = nil
-		h.post("/v1/keys/acquire", `{"key":"k","run_id":"r"}`).is(200)
+		h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"r"}`).is(200)
 	})
 }
 
@@ -181,7 +181,7 @@ func TestEveryAnswerNamesNodeIndexRequestAndLeader(t *testing.T) {
 	withFailingNode(t, func(t *testing.T, h *harness, n *failingNode) {
 		seen := make(map[string]bool)
 		for _, got := range []*answer{
-			h.post("/v1/keys/acquire", `{"key":"k","run_id":"r"}`), h.post("/v1/keys/acquire", `{`), h.get("/nowhere"),
+			h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"r"}`), h.post("/v1/keys/acquire", `{`), h.get("/nowhere"),
 			h.post("/v1/status", ""), h.get("/metrics"), h.get("/v1/openapi.yaml"), h.get("/livez"), h.get("/v1/leader"),
 		} {
 			id := got.header.Get(api.HeaderRequestID)
@@ -215,7 +215,7 @@ func TestARequestIDOfTheClientIsKeptIfItIsSane(t *testing.T) {
 
 func TestAnAnswerHoldsAtItsIndex(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
-		h.post("/v1/keys/acquire", `{"key":"k","run_id":"r"}`).is(200)
+		h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"r"}`).is(200)
 		index, _ := h.version()
 		for _, got := range []*answer{
 			h.get("/v1/keys/k"), h.get("/v1/keys/k?consistency=stale"), h.get("/v1/status"), h.post("/v1/keys/acquire", `{`),

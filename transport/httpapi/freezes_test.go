@@ -262,7 +262,7 @@ func TestAStreamFreezesAndUnfreezes(t *testing.T) {
 		defer k.conn.CloseNow()
 		for i, c := range []struct{ request, want string }{
 			{`"path":"/v1/freezes/set","body":{"ref":"prod","reason":"disks"}`, `"replaced":false`},
-			{`"path":"/v1/locks/acquire","body":{"ref":"prod/db","run_id":"r"}`, "prod is frozen: disks"},
+			{`"path":"/v1/locks/acquire","body":{"ref":"prod/db","persistent":true,"run_id":"r"}`, "prod is frozen: disks"},
 			{`"path":"/v1/freezes","method":"GET"`, "disks"},
 			{`"path":"/v1/freezes/remove","body":{"ref":"prod"}`, "disks"},
 		} {

@@ -24,9 +24,9 @@ func TestHistoryTellsHowTheLastGrantsOfANameEnded(t *testing.T) {
 		time.Sleep(1500 * time.Millisecond)
 		h.post("/v1/locks/acquire", `{"ref":"a/b","run_id":"r1","scope":"tree","session":"`+session.ID+`"}`).is(200)
 		h.call(t.Context(), "DELETE", "/v1/sessions/"+session.ID, "").is(200)
-		h.post("/v1/locks/acquire", `{"ref":"a/b","run_id":"r2"}`).is(200)
+		h.post("/v1/locks/acquire", `{"ref":"a/b","persistent":true,"run_id":"r2"}`).is(200)
 		h.post("/v1/locks/release", `{"ref":"a/b","run_id":"r2"}`).is(200)
-		h.post("/v1/locks/acquire", `{"ref":"a/b","run_id":"r3"}`).is(200).read(&held)
+		h.post("/v1/locks/acquire", `{"ref":"a/b","persistent":true,"run_id":"r3"}`).is(200).read(&held)
 		h.post("/v1/locks/break", `{"ref":"a/b","token":`+text(held.Locks[0].Token)+`,"reason":"stuck","client":{"name":"ann","host":"admin-1","pid":88}}`).is(200)
 
 		got := h.history("ref=/a/./b")
@@ -70,7 +70,7 @@ func TestHistoryOfAKeyTellsWhoItsSessionLostAndWhereABreakCameFrom(t *testing.T)
 		var held api.KeyAcquired
 		h.post("/v1/keys/acquire", `{"key":"a//b","run_id":"r1","ttl":"1s"}`).is(200)
 		h.until("the expiry", func() bool { return len(h.history("key=a%2F%2Fb").Endings) == 1 })
-		h.post("/v1/keys/acquire", `{"key":"a//b","run_id":"r2"}`).is(200).read(&held)
+		h.post("/v1/keys/acquire", `{"key":"a//b","persistent":true,"run_id":"r2"}`).is(200).read(&held)
 		h.post("/v1/keys/break", `{"key":"a//b","token":`+text(held.Token)+`,"reason":"stuck"}`).is(200)
 
 		got := h.history("key=a%2F%2Fb&consistency=stale")
@@ -88,7 +88,7 @@ func TestHistoryOfAKeyTellsWhoItsSessionLostAndWhereABreakCameFrom(t *testing.T)
 
 func TestANameWithoutHistoryHasAnEmptyOne(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
-		h.post("/v1/keys/acquire", `{"key":"k","run_id":"r"}`).is(200)
+		h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"r"}`).is(200)
 		for query, want := range map[string]string{
 			"key=k": `{"key":"k","endings":[]}`,
 			"ref=k": `{"ref":"k","endings":[]}`,

@@ -14,17 +14,17 @@ import (
 func TestAKeyIsAcquiredReenteredRefusedAndReleased(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
 		var first, again api.KeyAcquired
-		h.post("/v1/keys/acquire", `{"key":"k","run_id":"a"}`).is(200).read(&first)
+		h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"a"}`).is(200).read(&first)
 		if first.Result != api.Acquired || first.Key != "k" || first.RunID != "a" || first.Token == 0 || first.Reentrant || first.Limit != 1 ||
 			time.Since(first.AcquiredAt).Abs() > time.Second || first.AcquiredAt.Location() != time.UTC {
 			t.Errorf("acquired: %+v", first)
 		}
-		h.post("/v1/keys/acquire", `{"key":"k","run_id":"a"}`).is(200).read(&again)
+		h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"a"}`).is(200).read(&again)
 		if !again.Reentrant || again.Token != first.Token {
 			t.Errorf("reentered: %+v", again)
 		}
 
-		refused := h.post("/v1/keys/acquire", `{"key":"k","run_id":"b"}`).problem(api.CodeOccupied)
+		refused := h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"b"}`).problem(api.CodeOccupied)
 		if refused.Result != api.Occupied || refused.Key != "k" || refused.HolderRunID != "a" || len(refused.Holders) != 1 ||
 			refused.Holders[0].Token != first.Token || *refused.Waiting != 0 || !refused.Retryable || refused.Applied != api.AppliedNo || refused.WaitedMS != nil {
 			t.Errorf("occupied: %+v", refused)
@@ -87,7 +87,7 @@ func TestARefusalSaysThatItIsRepeated(t *testing.T) {
 		var session api.SessionOpened
 		h.post("/v1/sessions", `{"ttl":"1m"}`).is(201).read(&session)
 		try := `{"key":"k","run_id":"b","seq":1,"session":"` + session.ID + `"}`
-		h.post("/v1/keys/acquire", `{"key":"k","run_id":"a"}`).is(200)
+		h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"a"}`).is(200)
 		if p := h.post("/v1/keys/acquire", try).problem(api.CodeOccupied); p.Repeated || p.HolderRunID != "a" {
 			t.Errorf("the first answer: %+v", p)
 		}
@@ -100,7 +100,7 @@ func TestARefusalSaysThatItIsRepeated(t *testing.T) {
 
 func TestAWaitingRequestIsAnsweredWhenItIsGranted(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
-		h.post("/v1/keys/acquire", `{"key":"k","run_id":"a"}`).is(200)
+		h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"a"}`).is(200)
 		waiting := h.later(t.Context(), "/v1/keys/acquire", `{"key":"k","run_id":"b","ttl":"10s","wait":"1m"}`)
 		time.Sleep(20 * time.Second)
 		h.post("/v1/keys/release", `{"key":"k","run_id":"a"}`).is(200)
@@ -116,7 +116,7 @@ func TestAWaitingRequestIsAnsweredWhenItIsGranted(t *testing.T) {
 
 func TestPollAnswers202AndTheSameBodyResumesInTheSamePlace(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
-		h.post("/v1/keys/acquire", `{"key":"k","run_id":"a"}`).is(200)
+		h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"a"}`).is(200)
 		session := h.open("10m")
 		const wait = `"wait":"5m"`
 		early := h.later(t.Context(), "/v1/keys/acquire", `{"key":"k","run_id":"early","session":"`+session+`",`+wait+`}`)
@@ -148,15 +148,10 @@ func TestPollAnswers202AndTheSameBodyResumesInTheSamePlace(t *testing.T) {
 	})
 }
 
-func TestADefaultPollIs25SecondsAndAPollOfZeroAnswersAtOnce(t *testing.T) {
+func TestAPollOfZeroAnswersAtOnce(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
-		h.post("/v1/keys/acquire", `{"key":"k","run_id":"a"}`).is(200)
+		h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"a"}`).is(200)
 		begun := time.Now()
-		h.post("/v1/keys/acquire", `{"key":"k","run_id":"b","ttl":"2m","wait":"5m"}`).is(http.StatusAccepted)
-		if time.Since(begun) != api.DefaultPoll {
-			t.Errorf("answered after %v", time.Since(begun))
-		}
-		begun = time.Now()
 		h.post("/v1/keys/acquire", `{"key":"k","run_id":"c","ttl":"2m","wait":"5m","poll":"0s"}`).is(http.StatusAccepted)
 		if time.Since(begun) > time.Second {
 			t.Errorf("answered after %v", time.Since(begun))
@@ -166,7 +161,7 @@ func TestADefaultPollIs25SecondsAndAPollOfZeroAnswersAtOnce(t *testing.T) {
 
 func TestARequestStaysQueuedWhenItsClientGoesAway(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
-		h.post("/v1/keys/acquire", `{"key":"k","run_id":"a"}`).is(200)
+		h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"a"}`).is(200)
 		session := h.open("10m")
 		ctx, hangUp := context.WithCancel(t.Context())
 		gone := h.later(ctx, "/v1/keys/acquire", `{"key":"k","run_id":"b","session":"`+session+`","wait":"5m"}`)
@@ -185,13 +180,17 @@ func TestARequestStaysQueuedWhenItsClientGoesAway(t *testing.T) {
 	})
 }
 
-func TestDrainingAnswers202ToThoseWhoWait(t *testing.T) {
+func TestDrainingAnswers202OnlyToCallersThatPoll(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
-		h.post("/v1/keys/acquire", `{"key":"k","run_id":"a"}`).is(200)
+		h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"a"}`).is(200)
 		waiting := h.later(t.Context(), "/v1/keys/acquire", `{"key":"k","run_id":"b","ttl":"2m","wait":"5m"}`)
+		polling := h.later(t.Context(), "/v1/keys/acquire", `{"key":"k","run_id":"c","ttl":"2m","wait":"5m","poll":"1m"}`)
 		begun := time.Now()
 		h.server.Drain()
-		(<-waiting).is(http.StatusAccepted)
+		(<-polling).is(http.StatusAccepted)
+		if p := (<-waiting).problem(api.CodeOutcomeUnknown); !p.Retryable {
+			t.Errorf("%+v", p)
+		}
 		if time.Since(begun) != 0 {
 			t.Errorf("answered after %v", time.Since(begun))
 		}
@@ -200,12 +199,12 @@ func TestDrainingAnswers202ToThoseWhoWait(t *testing.T) {
 
 func TestASemaphoreAdmitsAsManyAsItsLimit(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
-		h.post("/v1/keys/acquire", `{"key":"k","run_id":"a","limit":2}`).is(200)
-		h.post("/v1/keys/acquire", `{"key":"k","run_id":"b","limit":2}`).is(200)
-		if p := h.post("/v1/keys/acquire", `{"key":"k","run_id":"c"}`).problem(api.CodeOccupied); len(p.Holders) != 2 || p.HolderRunID != "a" {
+		h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"a","limit":2}`).is(200)
+		h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"b","limit":2}`).is(200)
+		if p := h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"c"}`).problem(api.CodeOccupied); len(p.Holders) != 2 || p.HolderRunID != "a" {
 			t.Errorf("occupied: %+v", p)
 		}
-		if p := h.post("/v1/keys/acquire", `{"key":"k","run_id":"b","limit":1}`).problem(api.CodeLimitMismatch); p.Limit != 2 {
+		if p := h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"b","limit":1}`).problem(api.CodeLimitMismatch); p.Limit != 2 {
 			t.Errorf("limit_mismatch: %+v", p)
 		}
 	})
@@ -218,7 +217,7 @@ func TestLatestSupersedesAndMayThenBeGrantedAtOnce(t *testing.T) {
 		push := func(fields string) *answer {
 			return h.post("/v1/keys/acquire", `{"key":"k","latest":true,"session":"`+session.ID+`",`+fields+`}`)
 		}
-		h.post("/v1/keys/acquire", `{"key":"k","run_id":"holder","limit":2}`).is(200)
+		h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"holder","limit":2}`).is(200)
 		push(`"run_id":"a","seq":1`).problem(api.CodeInvalidRequest)
 		push(`"run_id":"a","wait":"1m"`).problem(api.CodeInvalidRequest)
 		const first = `"run_id":"a","wait":"1m","seq":1,"poll":"0s"`
@@ -235,7 +234,7 @@ func TestBreakTakesTheHoldWithTheTokenAndTheNextOwnerIsTold(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
 		var held, next api.KeyAcquired
 		var broken api.BrokenAnswer
-		h.post("/v1/keys/acquire", `{"key":"k","run_id":"a"}`).is(200).read(&held)
+		h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"a"}`).is(200).read(&held)
 		if p := h.post("/v1/keys/break", `{"key":"k","token":99,"reason":"stuck"}`).problem(api.CodeNotHeld); !strings.Contains(p.Detail, "no hold has this token") {
 			t.Errorf("a break of another token: %s", p.Detail)
 		}
@@ -246,7 +245,7 @@ func TestBreakTakesTheHoldWithTheTokenAndTheNextOwnerIsTold(t *testing.T) {
 		if broken != (api.BrokenAnswer{Result: api.Broken, RunID: "a", Token: held.Token}) {
 			t.Errorf("broken: %+v", broken)
 		}
-		h.post("/v1/keys/acquire", `{"key":"k","run_id":"b"}`).is(200).read(&next)
+		h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"b"}`).is(200).read(&next)
 		if next.Previous == nil || *next.Previous != (api.Previous{RunID: "a", End: api.WasBroken}) || next.Token <= held.Token {
 			t.Errorf("next: %+v", next)
 		}
@@ -257,7 +256,7 @@ func TestCheckTellsWhetherATokenIsStillAHold(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
 		var held api.KeyAcquired
 		var checked api.Checked
-		h.post("/v1/keys/acquire", `{"key":"k","run_id":"a"}`).is(200).read(&held)
+		h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"a"}`).is(200).read(&held)
 		for _, query := range []string{"", "?consistency=stale"} {
 			h.post("/v1/check"+query, `{"key":"k","token":`+text(held.Token)+`}`).is(200).read(&checked)
 			if !checked.Valid || len(checked.Current) != 1 || checked.Current[0] != held.Token || checked.Highest != held.Token {
@@ -265,9 +264,13 @@ func TestCheckTellsWhetherATokenIsStillAHold(t *testing.T) {
 			}
 		}
 		h.post("/v1/keys/release", `{"key":"k","run_id":"a"}`).is(200)
-		h.post("/v1/check", `{"key":"k","token":`+text(held.Token)+`}`).is(200).read(&checked)
-		if checked.Valid || checked.Current == nil || len(checked.Current) != 0 || checked.Highest != held.Token {
-			t.Errorf("released: %+v", checked)
+		var next api.KeyAcquired
+		h.post("/v1/keys/acquire", `{"key":"k","ttl":"1m"}`).is(200).read(&next)
+		for _, query := range []string{"", "?consistency=stale"} {
+			p := h.post("/v1/check"+query, `{"key":"k","token":`+text(held.Token)+`}`).problem(api.CodeNotHeld)
+			if len(p.Current) != 1 || p.Current[0] != next.Token || p.Highest != next.Token {
+				t.Errorf("%s: %+v", query, p)
+			}
 		}
 	})
 }
@@ -276,7 +279,7 @@ func TestNamesThatDoNotSurviveAPathAreReadByQuery(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
 		for _, c := range []struct{ key, path string }{
 			{"a/b", "/v1/keys/a/b"}, {"a/b", "/v1/keys/a%2Fb"}, {"a//b", "/v1/keys/a%2F%2Fb"}, {"a//b", "/v1/keys?key=a%2F%2Fb"},
-			{"..", "/v1/keys?key=.."}, {"acquire", "/v1/keys/acquire"}, {"é x", "/v1/keys/%C3%A9%20x"}, {"a%b", "/v1/keys/a%25b"}, {"a/", "/v1/keys/a%2F"},
+			{"..", "/v1/keys?key=.."}, {"acquire", "/v1/keys?key=acquire"}, {"é x", "/v1/keys/%C3%A9%20x"}, {"a%b", "/v1/keys/a%25b"}, {"a/", "/v1/keys/a%2F"},
 		} {
 			var state api.KeyState
 			if h.get(c.path).is(200).read(&state); state.Key != c.key {
@@ -289,7 +292,7 @@ func TestNamesThatDoNotSurviveAPathAreReadByQuery(t *testing.T) {
 func TestListsArePagedInOrderAndEachPageIsOneVersion(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
 		for _, key := range []string{"b", "a", "ab", "c"} {
-			h.post("/v1/keys/acquire", `{"key":"`+key+`","run_id":"r"}`).is(200)
+			h.post("/v1/keys/acquire", `{"key":"`+key+`","persistent":true,"run_id":"r"}`).is(200)
 		}
 		var names []string
 		path, pages := "/v1/keys?limit=2", 0
@@ -323,7 +326,7 @@ func TestListsArePagedInOrderAndEachPageIsOneVersion(t *testing.T) {
 
 func TestWaitersEndWithTheirSession(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
-		h.post("/v1/keys/acquire", `{"key":"k","run_id":"a"}`).is(200)
+		h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"a"}`).is(200)
 		session := h.open("1m")
 		waiting := h.later(t.Context(), "/v1/keys/acquire", `{"key":"k","run_id":"b","session":"`+session+`","wait":"30s"}`)
 		h.delete("/v1/sessions/" + session).is(200)

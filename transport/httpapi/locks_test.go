@@ -12,7 +12,7 @@ import (
 func TestReferencesAreCanonicalisedWhereverTheyAppear(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
 		var held api.LockAcquired
-		h.post("/v1/locks/acquire", `{"ref":"/a//b/./c/../","run_id":"r"}`).is(200).read(&held)
+		h.post("/v1/locks/acquire", `{"ref":"/a//b/./c/../","persistent":true,"run_id":"r"}`).is(200).read(&held)
 		if len(held.Locks) != 1 || held.Locks[0].Ref != "a/b" || held.Locks[0].Mode != api.Exclusive || held.Locks[0].Scope != api.Node {
 			t.Fatalf("%+v", held)
 		}
@@ -34,11 +34,11 @@ func TestReferencesAreCanonicalisedWhereverTheyAppear(t *testing.T) {
 func TestManyReferencesAreGrantedTogetherOrNotAtAll(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
 		var held api.LockAcquired
-		h.post("/v1/locks/acquire", `{"run_id":"r","refs":[{"ref":"b","mode":"shared"},{"ref":"a","scope":"tree"},{"ref":"/b"}]}`).is(200).read(&held)
+		h.post("/v1/locks/acquire", `{"persistent":true,"run_id":"r","refs":[{"ref":"b","mode":"shared"},{"ref":"a","scope":"tree"},{"ref":"/b"}]}`).is(200).read(&held)
 		if len(held.Locks) != 2 || held.Locks[0].Ref != "a" || held.Locks[0].Scope != api.Tree || held.Locks[1].Ref != "b" || held.Locks[1].Mode != api.Exclusive {
 			t.Fatalf("%+v", held)
 		}
-		p := h.post("/v1/locks/acquire", `{"run_id":"s","refs":[{"ref":"c"},{"ref":"a/deep"},{"ref":"b"}]}`).problem(api.CodeOccupied)
+		p := h.post("/v1/locks/acquire", `{"persistent":true,"run_id":"s","refs":[{"ref":"c"},{"ref":"a/deep"},{"ref":"b"}]}`).problem(api.CodeOccupied)
 		if len(p.Conflicts) != 2 || p.Conflicts[0].Ref != "a/deep" || p.Conflicts[0].Holders[0].RunID != "r" || p.Conflicts[1].Ref != "b" || p.Holders != nil || p.Waiting != nil {
 			t.Errorf("%+v", p)
 		}
@@ -66,7 +66,7 @@ func TestManyReferencesAreGrantedTogetherOrNotAtAll(t *testing.T) {
 func TestDowngradeKeepsTheTokenAndNeverStrengthens(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
 		var held, weaker api.LockAcquired
-		h.post("/v1/locks/acquire", `{"ref":"a","run_id":"r","scope":"tree"}`).is(200).read(&held)
+		h.post("/v1/locks/acquire", `{"ref":"a","persistent":true,"run_id":"r","scope":"tree"}`).is(200).read(&held)
 		h.post("/v1/locks/downgrade", `{"ref":"a","run_id":"r","mode":"shared","scope":"tree"}`).is(200).read(&weaker)
 		if weaker.Result != api.Acquired || weaker.Locks[0].Token != held.Locks[0].Token || weaker.Locks[0].Mode != api.Shared || weaker.Locks[0].Scope != api.Tree {
 			t.Errorf("%+v", weaker)
@@ -90,7 +90,7 @@ func TestWhatADowngradeLeavesOutStaysAsItIsHeld(t *testing.T) {
 	} {
 		withNode(t, func(t *testing.T, h *harness) {
 			var weaker api.LockAcquired
-			h.post("/v1/locks/acquire", `{"ref":"a","run_id":"r","scope":"tree"}`).is(200)
+			h.post("/v1/locks/acquire", `{"ref":"a","persistent":true,"run_id":"r","scope":"tree"}`).is(200)
 			h.post("/v1/locks/downgrade", `{"ref":"a","run_id":"r"`+c.ask+`}`).is(200).read(&weaker)
 			if got := weaker.Locks[0]; got.Mode != c.mode || got.Scope != c.scope {
 				t.Errorf("downgrade with %q: %s %s, want %s %s", c.ask, got.Mode, got.Scope, c.mode, c.scope)
@@ -120,7 +120,7 @@ func TestLocksAreListedBrokenAndChecked(t *testing.T) {
 		var held api.LockAcquired
 		var page api.LockList
 		var checked api.Checked
-		h.post("/v1/locks/acquire", `{"refs":[{"ref":"p/a"},{"ref":"p/b"},{"ref":"q"}],"run_id":"r"}`).is(200).read(&held)
+		h.post("/v1/locks/acquire", `{"refs":[{"ref":"p/a"},{"ref":"p/b"},{"ref":"q"}],"persistent":true,"run_id":"r"}`).is(200).read(&held)
 		h.get("/v1/locks?prefix=p/&limit=1").is(200).read(&page)
 		if len(page.Locks) != 1 || page.Locks[0].Ref != "p/a" || page.Next != "p/a" {
 			t.Errorf("%+v", page)
@@ -131,10 +131,7 @@ func TestLocksAreListedBrokenAndChecked(t *testing.T) {
 			t.Errorf("%+v", checked)
 		}
 		h.post("/v1/locks/break", `{"ref":"q","token":`+token+`,"reason":"stuck"}`).is(200)
-		h.post("/v1/check", `{"ref":"q","token":`+token+`}`).is(200).read(&checked)
-		if checked.Valid {
-			t.Errorf("%+v", checked)
-		}
+		h.post("/v1/check", `{"ref":"q","token":`+token+`}`).problem(api.CodeNotHeld)
 	})
 }
 
@@ -143,7 +140,7 @@ func TestARunShowsAndGivesBackAllItHas(t *testing.T) {
 		session := h.open("10m")
 		h.post("/v1/keys/acquire", `{"key":"k","run_id":"team/42","session":"`+session+`"}`).is(200)
 		h.post("/v1/locks/acquire", `{"ref":"a","run_id":"team/42","session":"`+session+`","scope":"tree"}`).is(200)
-		h.post("/v1/locks/acquire", `{"ref":"b","run_id":"other"}`).is(200)
+		h.post("/v1/locks/acquire", `{"ref":"b","persistent":true,"run_id":"other"}`).is(200)
 		waiting := h.later(t.Context(), "/v1/locks/acquire", `{"refs":[{"ref":"b","mode":"shared"},{"ref":"c"}],"run_id":"team/42","session":"`+session+`","wait":"1h","reason":"why"}`)
 		time.Sleep(2 * time.Second)
 		var run api.RunState

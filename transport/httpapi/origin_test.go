@@ -39,7 +39,7 @@ func TestTheNodeAnswersOnlyForNamesThatItKnows(t *testing.T) {
 }
 
 func TestAPageOfTheSameOriginMayChangeLocks(t *testing.T) {
-	const body = `{"key":"k","run_id":"r"}`
+	const body = `{"key":"k","run_id":"r","ttl":"1m"}`
 	withNode(t, func(t *testing.T, h *harness) {
 		for _, c := range []struct {
 			origin, host string

@@ -32,7 +32,7 @@ func TestAnOverviewSearchesAndSorts(t *testing.T) {
 			ci.acquire(fmt.Sprintf(`"run_id":"run-%d","ttl":"1h","wait":"1h","poll":"0s","ref":%s`, i, fields))
 			time.Sleep(time.Second)
 		}
-		ci.post("/v1/keys/acquire", `{"key":"prod/k","run_id":"r"}`).is(200)
+		ci.post("/v1/keys/acquire", `{"key":"prod/k","persistent":true,"run_id":"r"}`).is(200)
 		for query, want := range map[string]string{
 			"":                            "5 prod/api:1:2:0 prod/db:1:1:1 prod/db/x:0:1:0 old:1:0:0 prod/k:1:0:0",
 			"order=oldest&limit=2&skip=1": "5 prod/db:1:1:1 prod/api:1:2:0",
@@ -119,7 +119,7 @@ func TestAnOverviewTellsOfTreeLocksAboveTheQuery(t *testing.T) {
 		} {
 			ci.acquire(fmt.Sprintf(`"run_id":"run-%d","ttl":"1h","wait":"1h","poll":"0s","ref":%s`, i, fields))
 		}
-		ci.post("/v1/keys/acquire", `{"key":"pay/key","run_id":"r"}`).is(200)
+		ci.post("/v1/keys/acquire", `{"key":"pay/key","persistent":true,"run_id":"r"}`).is(200)
 		for query, want := range map[string]string{
 			"search=pay/refunds":           "above pay:1:0",
 			"search=/pay//us/refunds":      "above pay:1:0",
@@ -189,7 +189,7 @@ func TestAnOverviewFindsProgramsAndNamesOfBothKinds(t *testing.T) {
 		ci.post("/v1/sessions", `{"ttl":"1h","client":{"name":"Backup.sh"}}`).read(&session)
 		ci.acquire(`"run_id":"a","refs":[{"ref":"db"},{"ref":"d"}]`).is(200)
 		ci.acquire(`"run_id":"b","ref":"db","wait":"1h","poll":"0s","session":"` + session.ID + `"`).is(202)
-		ci.post("/v1/keys/acquire", `{"key":"db","run_id":"r"}`).is(200)
+		ci.post("/v1/keys/acquire", `{"key":"db","persistent":true,"run_id":"r"}`).is(200)
 		ci.get("/v1/overview?search=backup.SH").shows(`"name":"Backup.sh"`)
 		for user, want := range map[*harness]int{ci: 2, h.user("ann", "read db"): 0} {
 			var page api.Overview

@@ -44,7 +44,7 @@ func TestTheLeaderAnswersItsOwnQueriesWithoutEncodingThemAndAlike(t *testing.T) 
 		wrapped.server = server
 		session := h.open("1m")
 		h.post("/v1/keys/acquire", `{"key":"\ud83d\ude00","run_id":"r","session":"`+session+`"}`).is(200)
-		h.post("/v1/locks/acquire", `{"ref":"a/b","run_id":"r"}`).is(200)
+		h.post("/v1/locks/acquire", `{"ref":"a/b","persistent":true,"run_id":"r"}`).is(200)
 		for _, path := range []string{
 			"/v1/keys", "/v1/locks/a/b", "/v1/locks/a/b?after=9-0-0",
 			"/v1/history?key=k", "/v1/breaks", "/v1/runs/r", "/v1/runs/r?after=key:%ff", "/v1/sessions",

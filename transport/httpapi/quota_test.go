@@ -105,7 +105,7 @@ func TestANodeRenewsOnlySoManySessionsForOneClient(t *testing.T) {
 			k.is(uint64(id), want)
 		}
 		for key := range 2 { // a client has a tenth of each queue
-			ask(9000+key, fmt.Sprintf(`{"key":"k%d","run_id":"holder"}`, key), http.StatusOK)
+			ask(9000+key, fmt.Sprintf(`{"key":"k%d","run_id":"holder","persistent":true}`, key), http.StatusOK)
 		}
 		for id := 1; id <= most; id++ {
 			ask(id, fmt.Sprintf(waiter, id%2, id), http.StatusAccepted)

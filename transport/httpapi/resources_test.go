@@ -18,11 +18,11 @@ func TestASelectorGetsAResourceWithItsLabels(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
 		h.post("/v1/resources/set", `{"ref":"lab/a","labels":{"os":"ios"}}`).is(200).shows(`"changed":true`)
 		h.post("/v1/resources/set", `{"ref":"lab/a","labels":{"os":"ios"}}`).is(200).shows(`"changed":false`)
-		refusal := h.post("/v1/locks/acquire", `{"ref":"lab","run_id":"r","where":["os=android"]}`).problem(api.CodeNoMatch)
+		refusal := h.post("/v1/locks/acquire", `{"ref":"lab","persistent":true,"run_id":"r","where":["os=android"]}`).problem(api.CodeNoMatch)
 		if got := fmt.Sprint(refusal.Values); got != "map[os:[ios]]" {
 			t.Errorf("the refusal has the values %s", got)
 		}
-		h.post("/v1/locks/acquire", `{"ref":"lab","run_id":"r","where":[]}`).is(200).shows(`"labels":{"os":"ios"}`)
+		h.post("/v1/locks/acquire", `{"ref":"lab","persistent":true,"run_id":"r","where":[]}`).is(200).shows(`"labels":{"os":"ios"}`)
 		waiting := h.later(t.Context(), "/v1/locks/acquire", `{"ref":"lab","run_id":"w","where":[],"ttl":"1h","wait":"1h"}`)
 		h.get("/v1/runs/w").is(200).shows(`"where":[]`)
 		h.post("/v1/resources/remove", `{"ref":"lab/a"}`).is(200)
@@ -36,10 +36,10 @@ func TestResourcesAreListedInPagesWithOneQueueAndAPoolIsOneRow(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
 		for i, hold := range []string{``, `,"ttl":"1h"`, `,"hold_for":"1h"`} {
 			h.post("/v1/resources/set", fmt.Sprintf(`{"ref":"lab/%d","labels":{"n":"%[1]d"}}`, i)).is(200)
-			h.post("/v1/locks/acquire", fmt.Sprintf(`{"ref":"lab/%d","run_id":"h%[1]d"%s}`, i, hold)).is(200)
+			h.post("/v1/locks/acquire", lasting(fmt.Sprintf(`{"ref":"lab/%d","run_id":"h%[1]d"%s}`, i, hold))).is(200)
 		}
 		h.post("/v1/resources/set", `{"ref":"lab-b/x"}`).is(200)
-		h.post("/v1/locks/acquire", `{"ref":"prod","scope":"tree","run_id":"freeze"}`).is(200)
+		h.post("/v1/locks/acquire", `{"ref":"prod","scope":"tree","persistent":true,"run_id":"freeze"}`).is(200)
 		const wait = `,"ttl":"1h","wait":"1h","poll":"0s"}`
 		h.post("/v1/locks/acquire", `{"refs":[{"ref":"lab/1"},{"ref":"lab/2"}],"any":1,"run_id":"pool"`+wait).is(202)
 		h.post("/v1/locks/acquire", `{"ref":"lab","where":["n=2"],"run_id":"selector"`+wait).is(202)

@@ -81,6 +81,7 @@ func (r *router) find(method, path string) (found *route, arg string, allowed []
 		if allowed == nil && method != http.MethodPost { // with a final slash
 			allowed = []string{http.MethodPost}
 		}
+		slices.Sort(allowed)
 		return nil, "", allowed
 	}
 	for _, route := range r.patterns {

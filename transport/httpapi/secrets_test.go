@@ -57,6 +57,9 @@ func plantSecrets(h *harness) *secrets {
 func (s *secrets) post(user *harness, path, what, fields string) *answer {
 	body := "{" + strings.ReplaceAll(fields, "@", "secret-"+what) + "}"
 	s.markers = append(s.markers, markerPattern.FindAllString(body, -1)...)
+	if strings.HasSuffix(path, "/acquire") {
+		body = lasting(body)
+	}
 	return user.post("/v1/"+path, body)
 }
 

@@ -50,13 +50,13 @@ func TestAnExpiredSessionIsGoneAndItsHoldStaysClosedForTheLockDelay(t *testing.T
 		h.post("/v1/keys/acquire", `{"key":"k","run_id":"r","session":"`+opened.ID+`"}`).is(200)
 		time.Sleep(4 * time.Second)
 		h.post("/v1/sessions/"+opened.ID+"/keepalive", "{}").problem(api.CodeSessionNotFound)
-		p := h.post("/v1/keys/acquire", `{"key":"k","run_id":"s"}`).problem(api.CodeOccupied)
+		p := h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"s"}`).problem(api.CodeOccupied)
 		if p.HolderRunID != "" || len(p.Holders) != 1 || p.Holders[0].Ended != api.Expired || p.Holders[0].RunID != "" {
 			t.Errorf("%+v", p)
 		}
 		time.Sleep(10 * time.Second)
 		var next api.KeyAcquired
-		h.post("/v1/keys/acquire", `{"key":"k","run_id":"s"}`).is(200).read(&next)
+		h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"s"}`).is(200).read(&next)
 		if next.Previous == nil || *next.Previous != (api.Previous{RunID: "r", End: api.Expired}) {
 			t.Errorf("%+v", next)
 		}

@@ -23,7 +23,7 @@ import (
 
 func TestTheStatusDescribesTheCluster(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
-		h.post("/v1/keys/acquire", `{"key":"k","run_id":"r"}`).is(200)
+		h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"r"}`).is(200)
 		var status api.Status
 		h.get("/v1/status").is(200).read(&status)
 		known := h.node.Status(t.Context())
@@ -183,8 +183,8 @@ func TestMetricsAreReadOneAtATime(t *testing.T) {
 func TestMetricsCountByRouteAndStatus(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
 		h.open("1m")
-		h.post("/v1/keys/acquire", `{"key":"k","run_id":"r"}`).is(200)
-		h.post("/v1/keys/acquire", `{"key":"k","run_id":"s"}`).is(409)
+		h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"r"}`).is(200)
+		h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"s"}`).is(409)
 		h.get("/v1/keys/one").is(200)
 		h.get("/v1/keys/two").is(200)
 		h.get("/nowhere").is(404)

@@ -35,7 +35,7 @@ func TestAWaiterWithoutSeqIsToldOfItsRemovalOnce(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withNode(t, func(t *testing.T, h *harness) {
-				h.post("/v1/locks/acquire", `{"ref":"a","run_id":"holder"}`).is(http.StatusOK)
+				h.post("/v1/locks/acquire", `{"ref":"a","persistent":true,"run_id":"holder"}`).is(http.StatusOK)
 				ask := `{"ref":"a","run_id":"r","wait":"1h",` + lease(h) + `,"poll":`
 
 				h.post("/v1/locks/acquire", ask+`"1s"}`).is(http.StatusAccepted)
@@ -58,9 +58,9 @@ func TestAnyFailureTextReleasesTheLock(t *testing.T) {
 			strings.Repeat("é", 200): strings.Repeat("é", 126) + "...",
 		} {
 			for kind, name := range map[string]string{"keys": `"key":"a"`, "locks": `"ref":"a"`} {
-				h.post("/v1/"+kind+"/acquire", `{`+name+`,"run_id":"r"}`).is(http.StatusOK)
+				h.post("/v1/"+kind+"/acquire", `{`+name+`,"persistent":true,"run_id":"r"}`).is(http.StatusOK)
 				h.post("/v1/"+kind+"/release", `{`+name+`,"run_id":"r","failure":"`+sent+`"}`).is(http.StatusOK)
-				h.post("/v1/"+kind+"/acquire", `{`+name+`,"run_id":"r"}`).shows(`"failure":"` + want + `"`)
+				h.post("/v1/"+kind+"/acquire", `{`+name+`,"persistent":true,"run_id":"r"}`).shows(`"failure":"` + want + `"`)
 				h.post("/v1/"+kind+"/release", `{`+name+`,"run_id":"r"}`).is(http.StatusOK)
 			}
 		}
@@ -79,13 +79,13 @@ func TestAFailureReachesTheHistoryTheKeptHoldAndTheNextHolder(t *testing.T) {
 			kept.Token <= first.Locks[0].Token || kept.Session != "" {
 			t.Errorf("the release says %+v, and the hold is %+v", released, kept)
 		}
-		h.post("/v1/locks/acquire", `{"ref":"a","run_id":"next"}`).is(http.StatusConflict)
+		h.post("/v1/locks/acquire", `{"ref":"a","persistent":true,"run_id":"next"}`).is(http.StatusConflict)
 
 		h.post("/v1/locks/acquire", `{"ref":"a","run_id":"r","ttl":"1h","keep_on_failure":"4s"}`).read(&retry)
 		h.post("/v1/locks/release", `{"ref":"a","run_id":"r","failure":"exit code 1","no_keep":true}`).is(http.StatusOK)
-		h.post("/v1/locks/acquire", `{"ref":"a","run_id":"next"}`).is(http.StatusConflict) // a failed retry lifts nothing
+		h.post("/v1/locks/acquire", `{"ref":"a","persistent":true,"run_id":"next"}`).is(http.StatusConflict) // a failed retry lifts nothing
 		time.Sleep(5 * time.Second)
-		h.post("/v1/locks/acquire", `{"ref":"a","run_id":"next"}`).is(http.StatusOK).read(&next)
+		h.post("/v1/locks/acquire", `{"ref":"a","persistent":true,"run_id":"next"}`).is(http.StatusOK).read(&next)
 		if got := next.Locks[0].PreviousFailure; got == nil ||
 			*got != (api.PreviousFailure{RunID: "r", Failure: "exit code 3"}) {
 			t.Errorf("the next holder is told %+v", got)

@@ -155,7 +155,7 @@ func TestAStreamCarriesEveryCommandAndQueryOfTheAPI(t *testing.T) {
 		}{
 			{`"path":"/v1/keys/acquire","body":{"key":"k",` + once(1) + `}`, 200, `"result":"acquired","key":"k","run_id":"r","token":1`},
 			{`"path":"/v1/keys/acquire","body":{"key":"k",` + once(1) + `}`, 200, `"token":1`},
-			{`"path":"/v1/keys/acquire","body":{"key":"k","run_id":"other"}`, 409, `"code":"occupied"`},
+			{`"path":"/v1/keys/acquire","body":{"key":"k","persistent":true,"run_id":"other"}`, 409, `"code":"occupied"`},
 			{`"path":"/v1/locks/acquire","body":{"refs":[{"ref":"a"},{"ref":"b"}],` + once(2) + `}`, 200, `"ref":"b"`},
 			{`"path":"/v1/locks/downgrade","body":{"ref":"a","mode":"shared",` + once(3) + `}`, 200, `"mode":"shared"`},
 			{`"path":"/v1/locks/release","body":{"ref":"a",` + once(4) + `}`, 200, `{"result":"released","refs":["a"]}`},
@@ -187,7 +187,7 @@ func TestRequestsOfOneMessageShareALogEntryAndAreAnsweredEachByItsID(t *testing.
 	withStream(t, func(t *testing.T, h *harness, k *streamClient) {
 		var requests []string
 		for i := range 200 {
-			requests = append(requests, fmt.Sprintf(`{"id":%d,"path":"/v1/keys/acquire","body":{"key":"k%d","run_id":"r%d"}}`, 1000-i, i, i))
+			requests = append(requests, fmt.Sprintf(`{"id":%d,"path":"/v1/keys/acquire","body":{"key":"k%d","persistent":true,"run_id":"r%d"}}`, 1000-i, i, i))
 		}
 		k.send("[" + strings.Join(requests, ",\n") + "]")
 		indexes := make(map[uint64]bool)
@@ -226,13 +226,13 @@ func TestEachQueryOfAMessageGetsItsOwnAnswer(t *testing.T) {
 func TestAWaitIsToldAtOnceAndItsEndLaterOutOfOrder(t *testing.T) {
 	withStream(t, func(t *testing.T, h *harness, k *streamClient) {
 		session := h.open("1h")
-		h.post("/v1/keys/acquire", `{"key":"k","run_id":"a"}`).is(200)
+		h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"a"}`).is(200)
 		k.send(`[{"id":1,"path":"/v1/keys/acquire","body":{"key":"k","run_id":"b","session":"` + session + `","wait":"1h","seq":1}}]`)
 		if m := k.is(1, 202); !strings.Contains(string(m.Body), `"result":"queued","position":1`) {
 			t.Errorf("%s", m.Body)
 		}
 		time.Sleep(10 * time.Minute)
-		k.send(`[{"id":2,"path":"/v1/keys/acquire","body":{"key":"free","run_id":"b"}}]`)
+		k.send(`[{"id":2,"path":"/v1/keys/acquire","body":{"key":"free","persistent":true,"run_id":"b"}}]`)
 		k.is(2, 200)
 		released := h.post("/v1/keys/release", `{"key":"k","run_id":"a"}`).is(200)
 		if m := k.is(1, 200); text(m.Index) != released.header.Get(api.HeaderIndex) || !strings.Contains(string(m.Body), `"run_id":"b"`) {
@@ -247,7 +247,7 @@ func TestAWaitIsToldAtOnceAndItsEndLaterOutOfOrder(t *testing.T) {
 func TestACancelledWaitIsNotAnsweredAndStaysQueued(t *testing.T) {
 	withStream(t, func(t *testing.T, h *harness, k *streamClient) {
 		session := h.open("1h")
-		h.post("/v1/keys/acquire", `{"key":"k","run_id":"a"}`).is(200)
+		h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"a"}`).is(200)
 		wait := func(id int, run string) string {
 			return fmt.Sprintf(`{"id":%d,"path":"/v1/keys/acquire","body":{"key":"k","run_id":%q,"session":%q,"wait":"1h"}}`, id, run, session)
 		}
@@ -298,12 +298,12 @@ func TestARequestCancelledBeforeItsAnswerTakesNoPlaceForGood(t *testing.T) {
 
 func TestABadRequestIsRefusedAloneAndABadMessageEndsTheStream(t *testing.T) {
 	withStream(t, func(t *testing.T, h *harness, k *streamClient) {
-		k.send(`[{"id":1,"path":"/v1/keys/acquire","body":{"key":"k","run_id":"r","colour":"red"}},
+		k.send(`[{"id":1,"path":"/v1/keys/acquire","body":{"key":"k","persistent":true,"run_id":"r","colour":"red"}},
 			{"id":2,"path":"/v1/nowhere"},
 			{"id":3,"method":"PUT","path":"/v1/keys/acquire"},
 			{"id":4,"method":"GET","path":"/v1/events"},
 			{"id":5,"path":"/v1/keys/acquire"},
-			{"id":6,"path":"/v1/keys/acquire","body":{"key":"k","run_id":"` + strings.Repeat("r", api.MaxBodyBytes) + `"}},
+			{"id":6,"path":"/v1/keys/acquire","body":{"key":"k","persistent":true,"run_id":"` + strings.Repeat("r", api.MaxBodyBytes) + `"}},
 			{"id":7,"path":"/v1/keys/release?x=1","body":{"key":"k","run_id":"r"}},
 			{"id":8,"path":"/v1/keys/release","body":{"key":"k","run_id":"r","key":"l"}},
 			{"id":9,"method":"GET","path":"/v1/keys/free"}]`)
@@ -365,7 +365,7 @@ func TestAStreamMustBeAskedForAsAWebSocket(t *testing.T) {
 func TestADrainingNodeSaysGoodbyeAndLeavesRequestsQueued(t *testing.T) {
 	withStream(t, func(t *testing.T, h *harness, k *streamClient) {
 		session := h.open("1h")
-		h.post("/v1/keys/acquire", `{"key":"k","run_id":"a"}`).is(200)
+		h.post("/v1/keys/acquire", `{"key":"k","persistent":true,"run_id":"a"}`).is(200)
 		k.send(`[{"id":1,"path":"/v1/keys/acquire","body":{"key":"k","run_id":"b","session":"` + session + `","wait":"1h"}}]`)
 		k.is(1, 202)
 		h.server.Drain()

@@ -1,6 +1,7 @@
 package httpapi_test
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -9,12 +10,12 @@ import (
 	"lockd/api"
 )
 
-// job holds ref for a while. fields are added to its release.
+// job holds ref for a while. fields are added to its release, which otherwise claims a success.
 func (h *harness) job(ref string, length time.Duration, fields string) {
 	h.t.Helper()
 	h.post("/v1/locks/acquire", fmt.Sprintf(`{"ref":%q,"run_id":"job","ttl":"1h","reason":"why"}`, ref)).is(200)
 	time.Sleep(length)
-	h.post("/v1/locks/release", fmt.Sprintf(`{"ref":%q,"run_id":"job"%s}`, ref, fields)).is(200)
+	h.post("/v1/locks/release", fmt.Sprintf(`{"ref":%q,"run_id":"job"%s}`, ref, cmp.Or(fields, `,"success":true`))).is(200)
 }
 
 // wantSpans reads a timeline in pages of two.

@@ -1,6 +1,7 @@
 package httpapi_test
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -18,7 +19,8 @@ func (h *harness) finishJobs(ref string, failures ...string) {
 		if failure != "" {
 			failure = fmt.Sprintf(`,"failure":%q`, failure)
 		}
-		release := fmt.Sprintf(`{"ref":%q,"run_id":"job","session":%q%s}`, ref, grant.Session, failure)
+		release := fmt.Sprintf(`{"ref":%q,"run_id":"job","session":%q%s}`, ref, grant.Session,
+			cmp.Or(failure, `,"success":true`))
 		h.post("/v1/locks/release", release).is(200)
 	}
 }

@@ -186,7 +186,7 @@ func (w *world) callFromOtherProcess(verb string, a arguments) {
 	var body any
 	switch verb {
 	case "acquire":
-		body = api.LockAcquire{Refs: a.refs, RunID: a.run}
+		body = api.LockAcquire{Refs: a.refs, Persistent: true, RunID: a.run}
 	case "release":
 		body = api.LockRelease{Ref: a.refs[0].Ref, RunID: a.run}
 	case "break":

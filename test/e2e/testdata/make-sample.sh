@@ -31,13 +31,13 @@ stop() { kill "$1"; wait "$1"; }
 
 # fill stores what level 2 adds, below the reference $1.
 fill() {
-	post locks/acquire '{"ref":"'"$1"'/limited","run_id":"one","limit":2}'
-	post locks/acquire '{"ref":"'"$1"'/limited","run_id":"two","limit":2}'
+	post locks/acquire '{"ref":"'"$1"'/limited","persistent":true,"run_id":"one","limit":2}'
+	post locks/acquire '{"ref":"'"$1"'/limited","persistent":true,"run_id":"two","limit":2}'
 	post locks/acquire '{"ref":"'"$1"'/timed","run_id":"timed","hold_for":"8760h"}'
 	local pool='"refs":[{"ref":"'"$1"'/a"},{"ref":"'"$1"'/b"}]'
-	post locks/acquire '{'"$pool"',"run_id":"both"}'
+	post locks/acquire '{'"$pool"',"persistent":true,"run_id":"both"}'
 	post locks/acquire '{'"$pool"',"run_id":"'"$1"'-pool","any":1,"ttl":"24h","wait":"24h","poll":"0s"}'
-	post locks/acquire '{"ref":"'"$1"'/broken","run_id":"stuck"}'
+	post locks/acquire '{"ref":"'"$1"'/broken","persistent":true,"run_id":"stuck"}'
 	local token
 	token=$(admin lock get "$1/broken" -o json | grep -oE '"token": *[0-9]+' | grep -oE '[0-9]+')
 	post locks/break '{"ref":"'"$1"'/broken","token":'"$token"',"reason":"its host is gone"}'
@@ -49,14 +49,14 @@ fill() {
 fill3() {
 	local waits='"ttl":"24h","wait":"24h","poll":"0s"'
 	post resources/set '{"ref":"'"$1"'/lab/pixel","labels":{"os":"android"}}'
-	post locks/acquire '{"ref":"'"$1"'/lab","where":["os=android"],"run_id":"selected"}'
+	post locks/acquire '{"ref":"'"$1"'/lab","where":["os=android"],"persistent":true,"run_id":"selected"}'
 	post locks/acquire '{"ref":"'"$1"'/lab","where":["os!=ios"],"run_id":"'"$1"'-selector",'"$waits"'}'
 	post locks/acquire '{"ref":"'"$1"'/lab/pixel","first":true,"reason":"repair","run_id":"'"$1"'-first",'"$waits"'}'
-	post locks/acquire '{"ref":"'"$1"'/frozen","scope":"tree","run_id":"freeze"}'
-	post locks/acquire '{"ref":"'"$1"'/frozen/shop","through":"'"$1"'/frozen","reason":"INC-7","run_id":"hotfix"}'
+	post locks/acquire '{"ref":"'"$1"'/frozen","scope":"tree","persistent":true,"run_id":"freeze"}'
+	post locks/acquire '{"ref":"'"$1"'/frozen/shop","through":"'"$1"'/frozen","reason":"INC-7","persistent":true,"run_id":"hotfix"}'
 	post locks/acquire '{"ref":"'"$1"'/extended","run_id":"extended","hold_for":"1h"}'
 	post locks/acquire '{"ref":"'"$1"'/extended","run_id":"extended","extend":true}'
-	post locks/acquire '{"ref":"'"$1"'/failed","run_id":"unlucky"}'
+	post locks/acquire '{"ref":"'"$1"'/failed","persistent":true,"run_id":"unlucky"}'
 	post locks/release '{"ref":"'"$1"'/failed","run_id":"unlucky","failure":"exited with 3"}'
 	post locks/acquire '{"ref":"'"$1"'/kept","run_id":"'"$1"'-kept","ttl":"24h","keep_on_failure":"8760h"}'
 	post locks/release '{"ref":"'"$1"'/kept","run_id":"'"$1"'-kept","failure":"exited with 4"}'
@@ -105,8 +105,8 @@ snapshot-bytes: 64MB
 EOF
 
 start --snapshot-entries 1 --snapshot-interval 100ms
-post keys/acquire '{"key":"slots","run_id":"first","limit":3}'
-post locks/acquire '{"ref":"prod","scope":"tree","run_id":"second"}'
+post keys/acquire '{"key":"slots","persistent":true,"run_id":"first","limit":3}'
+post locks/acquire '{"ref":"prod","scope":"tree","persistent":true,"run_id":"second"}'
 post locks/acquire '{"ref":"prod/db","run_id":"third","ttl":"24h","wait":"24h","poll":"0s"}'
 admin user add ci --allow 'lock prod' --file ci.lockd
 # A second member has no vote, so the first one serves without it.
@@ -128,7 +128,7 @@ fill log
 fill3 log
 fill4 log4
 fill5 log5
-token=$(post locks/acquire '{"ref":"late","run_id":"fourth"}' | sed -nE 's/.*"token":([0-9]+).*/\1/p')
+token=$(post locks/acquire '{"ref":"late","persistent":true,"run_id":"fourth"}' | sed -nE 's/.*"token":([0-9]+).*/\1/p')
 echo "next token: $((token + 1))"
 admin snapshot save backup
 eventually grep -q backup_saved audit.jsonl

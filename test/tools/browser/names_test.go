@@ -33,7 +33,7 @@ func TestAFreezeOfAnUnknownNameIsNeverGreen(t *testing.T) {
 	n.post("/v1/freezes/set", `{"ref":"staging","reason":"INC-7"}`)
 	b.show("ref=staging")
 	b.sees("#lock .alarm, #lock .good", "^No jobs are running here.$")
-	n.post("/v1/keys/acquire", `{"key":"staging/web","run_id":"old-script"}`)
+	n.post("/v1/keys/acquire", `{"key":"staging/web","persistent":true,"run_id":"old-script"}`)
 	b.sees("#lock .good, #lock p.warn", "^Keys are not covered, such as staging/web.$")
 
 	for fragment, want := range map[string]string{
@@ -93,7 +93,7 @@ func TestMovingAnEndSaysWhatIsLost(t *testing.T) {
 	b.press(kb.Escape)
 	b.sees(".freeze", "Reason audit .* Ends when it is removed")
 
-	n.post("/v1/locks/acquire", `{"ref":"lab","run_id":"repair"}`)
+	n.post("/v1/locks/acquire", `{"ref":"lab","persistent":true,"run_id":"repair"}`)
 	b.show("ref=lab")
 	b.sees("#lock", "^lab .* Run repair")
 	b.clickOn("Change expiry")

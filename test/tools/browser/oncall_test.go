@@ -137,7 +137,7 @@ func TestLockATreeFirstPromoteExtendAndReleaseAKeptHold(t *testing.T) {
 	b.sees("#lock", "Waiting: 2 1 deploy.sh on runner-6 .* promoted by test: “it has the fix”")
 	b.look("promoted")
 
-	c.post("/v1/keys/acquire", `{"key":"db","run_id":"m","keep_on_failure":"4h"}`)
+	c.post("/v1/keys/acquire", `{"key":"db","persistent":true,"run_id":"m","keep_on_failure":"4h"}`)
 	c.post("/v1/keys/release", `{"key":"db","run_id":"m","failure":"migrate exited with 1"}`)
 	b.show("key=db")
 	b.sees("#lock", "Failure migrate exited with 1 Kept its job has failed.* Before .* failed: migrate exited with 1")
@@ -151,9 +151,9 @@ func TestLockATreeFirstPromoteExtendAndReleaseAKeptHold(t *testing.T) {
 func TestThePageShowsSlotsPoolsAndBothKindsOfAName(t *testing.T) {
 	c, b := newCluster(t), newBrowser(t)
 	c.acquire("shop", "ci-1", "deploy.sh on runner-3", "", `,"limit":2`)
-	c.post("/v1/keys/acquire", `{"key":"shop","run_id":"old-script"}`)
-	c.post("/v1/keys/acquire", `{"key":"lab/galaxy/usb","run_id":"old-script"}`)
-	c.post("/v1/locks/acquire", `{"ref":"lab/galaxy","scope":"tree","run_id":"repair","reason":"screen broken"}`)
+	c.post("/v1/keys/acquire", `{"key":"shop","persistent":true,"run_id":"old-script"}`)
+	c.post("/v1/keys/acquire", `{"key":"lab/galaxy/usb","persistent":true,"run_id":"old-script"}`)
+	c.post("/v1/locks/acquire", `{"ref":"lab/galaxy","scope":"tree","persistent":true,"run_id":"repair","reason":"screen broken"}`)
 	c.post("/v1/locks/acquire", `{"refs":[{"ref":"lab/galaxy"},{"ref":"lab/pixel"}],"any":2,"run_id":"ui",`+
 		`"session":%q,"wait":"1h","poll":"0s"}`, c.session("pytest on runner-9", "10m"))
 	b.open(c.link(c.Nodes[0], real.Credentials()) + "&ref=shop")

@@ -176,7 +176,7 @@ func TestTheTimelineFollowsTheRulesAndNeedsNoLeader(t *testing.T) {
 	c, b := newCluster(t), newBrowser(t)
 	c.acquire("prod/api", "a", "runner", "deploy", "")
 	c.acquire("secret/db", "b", "runner", "deploy", "")
-	c.post("/v1/keys/acquire", `{"key":"a/key","run_id":"c"}`)
+	c.post("/v1/keys/acquire", `{"key":"a/key","persistent":true,"run_id":"c"}`)
 	anna := c.post("/v1/users", `{"name":"anna","allow":["read prod","read key:*"]}`)
 	b.open(c.link(c.Nodes[0], string(anna)))
 	b.follow("#views", "Timeline")

@@ -70,7 +70,7 @@ func (n *pastNode) withBusyWeek() {
 func (n *pastNode) actAsPeople(ago time.Duration) {
 	switch ago {
 	case 7 * day:
-		n.post("/v1/locks/acquire", `{"ref":"lab/ipad","run_id":"anna","reason":"a demo"}`)
+		n.post("/v1/locks/acquire", `{"ref":"lab/ipad","persistent":true,"run_id":"anna","reason":"a demo"}`)
 	case 5*day + 12*time.Hour:
 		n.post("/v1/locks/release", `{"ref":"lab/ipad","run_id":"anna"}`)
 	case 5 * day:

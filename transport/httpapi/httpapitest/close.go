@@ -3,7 +3,8 @@ package httpapitest
 import "path"
 
 // closeObjects makes the schemas in document refuse a field that they do not describe. openapi.yaml leaves those of
-// responses open, for the sake of generated clients. A schema that is only a part of others stays open.
+// responses open, for the sake of generated clients. A schema stays open if it is only a part of
+// others, or if it says so.
 func closeObjects(document map[string]any) {
 	components, _ := document["components"].(map[string]any)
 	schemas, _ := components["schemas"].(map[string]any)
@@ -24,7 +25,8 @@ func closeObjects(document map[string]any) {
 }
 
 func closeObject(schema map[string]any) {
-	if schema["properties"] != nil || schema["allOf"] != nil {
+	isObject := schema["properties"] != nil || schema["allOf"] != nil
+	if isObject && schema["additionalProperties"] == nil {
 		schema["unevaluatedProperties"] = false
 	}
 }

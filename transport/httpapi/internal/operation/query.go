@@ -55,7 +55,7 @@ func (e *Executor) readStale(ctx context.Context, q query, permit admission.Perm
 	if _, refused := a.Body.(*api.Problem); !refused {
 		a.StalenessMS = new(max(0, age.Milliseconds()))
 	}
-	return a
+	return refuseStale(q.query, a)
 }
 
 // responseOf returns the response for what query.Answer has returned.
@@ -97,7 +97,7 @@ func (e *Executor) Submit(ctx context.Context, batch Queries, done func(nth int,
 	}
 	e.node.SubmitQueries(ctx, batch.queries, func(nth int, answer []byte, index uint64, err error) {
 		batch.permits[nth].ReleasePage(len(answer))
-		done(nth, responseOf(answer, index, err))
+		done(nth, refuseStale(batch.queries[nth].(query).query, responseOf(answer, index, err)))
 	})
 }
 

@@ -161,7 +161,8 @@ func (t *tableReader) answer(q *Query) any {
 	case OpTimeline:
 		return t.timeline(q)
 	case OpCheck:
-		return checked(t.view, name, q.Number)
+		valid, current := t.view.Valid(name, q.Number)
+		return api.Checked{Valid: valid, Current: current, Highest: t.view.Counters().Token}
 	case OpRun:
 		return t.run(q)
 	case OpSession:

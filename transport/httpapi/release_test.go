@@ -1,0 +1,93 @@
+package httpapi_test
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"lockd/api"
+)
+
+func TestOnlyAClaimIsASuccess(t *testing.T) {
+	withNode(t, func(t *testing.T, h *harness) {
+		const once = `,"min_hold":"12h","until_success":true`
+		for i, c := range []struct {
+			acquire, release, agent string
+			succeeded               bool
+			failures                uint32
+		}{
+			{},
+			{release: `,"session":"SESSION"`},
+			{release: `,"success":true`, succeeded: true},
+			{release: `,"success":false`, failures: 1},
+			{release: `,"success":false,"unfinished":true`},
+			{release: `,"session":"SESSION","seq":1`, succeeded: true},
+			{agent: "lockctl", succeeded: true},
+			{acquire: once, failures: 1},
+			{acquire: once, release: `,"unfinished":true`},
+			{acquire: once, release: `,"success":true`, succeeded: true},
+			{acquire: `,"keep_on_failure":"1h"`, failures: 1},
+		} {
+			for _, inSession := range []bool{false, true} {
+				ref, lifetime := fmt.Sprintf("jobs/%d-%t", i, inSession), `"ttl":"1m"`
+				if inSession {
+					lifetime = `"session":"` + h.open("1m") + `"`
+				}
+				h.post("/v1/resources/set", `{"ref":"`+ref+`"}`).is(200)
+				var grant api.LockAcquired
+				h.acquire(fmt.Sprintf(`"ref":%q,"run_id":"r",%s%s`, ref, lifetime, c.acquire)).is(200).read(&grant)
+				fields := c.release
+				if inSession && c.agent != "" { // lockctl names a session that it was given
+					fields = `,"session":"SESSION"`
+				}
+				body := fmt.Sprintf(`{"ref":%q,"run_id":"r","token":%d%s}`, ref, grant.Locks[0].Token, fields)
+				body = strings.Replace(body, "SESSION", grant.Session, 1)
+				h.call(t.Context(), http.MethodPost, "/v1/locks/release", body, "User-Agent", c.agent).is(200)
+
+				var list api.ResourceList
+				h.get("/v1/resources?ref=" + ref).is(200).read(&list)
+				if r := list.Resources[0]; r.SucceededAt.IsZero() == c.succeeded || r.Failures != c.failures {
+					t.Errorf("%+v, in a session %t: %+v", c, inSession, r.TrackRecord)
+				}
+			}
+		}
+	})
+}
+
+func TestAClaimBesideAnotherOutcomeIsRefused(t *testing.T) {
+	withNode(t, func(t *testing.T, h *harness) {
+		h.acquire(`"ref":"a","run_id":"r","ttl":"1m"`).is(200)
+		for _, other := range []string{`"failure":"full"`, `"unfinished":true`, `"withdraw":true`} {
+			h.post("/v1/locks/release", `{"ref":"a","run_id":"r","success":true,`+other+"}").is(400).shows("success")
+		}
+		h.get("/v1/locks/a").is(200).shows(`"holder_count":1`)
+	})
+}
+
+func TestACleanUpKeepsAFailureThatOnlyItsTokenLifts(t *testing.T) {
+	withNode(t, func(t *testing.T, h *harness) {
+		h.post("/v1/keys/acquire", `{"key":"k","run_id":"r","ttl":"1m","keep_on_failure":"1h"}`).is(200)
+		for range 2 {
+			h.post("/v1/keys/release", `{"key":"k","run_id":"r"}`).is(200).shows(`"kept":true`)
+		}
+		var state api.KeyState
+		h.get("/v1/keys/k").is(200).read(&state).shows("released without a claim of success")
+		h.post("/v1/keys/release", `{"key":"k","run_id":"r","token":`+text(state.Holders[0].Token)+"}").is(200)
+		h.post("/v1/keys/acquire", `{"key":"k","ttl":"1m"}`).is(200)
+	})
+}
+
+// Programs can add their claims after the nodes are upgraded, and before a plain release changes its meaning.
+func TestAtLevel5AReleaseIsASuccessWithOrWithoutAClaim(t *testing.T) {
+	withRestored(t, 5, func(_ *testing.T, h *harness) {
+		h.post("/v1/thaw", `{"now":true}`).is(200)
+		h.until("thaw", func() bool { return h.get("/readyz").status == 200 })
+		for ref, claim := range map[string]string{"plain": "", "claimed": `,"success":true`} {
+			job := `"ref":"` + ref + `","run_id":"r"`
+			h.acquire(job + `,"ttl":"1m","min_hold":"1h","until_success":true`).is(200)
+			h.post("/v1/locks/release", "{"+job+claim+"}").is(200)
+			h.acquire(`"ref":"` + ref + `","ttl":"1m"`).problem(api.CodeOccupied)
+		}
+	})
+}
