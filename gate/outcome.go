@@ -1,5 +1,7 @@
 package gate
 
+import "slices"
+
 // A SuccessClaim says whether a release claims that the work has succeeded (rule 29).
 type SuccessClaim uint8
 
@@ -27,20 +29,11 @@ func (op *Release) forHold(h *Hold) *Release {
 	decided := *op
 	switch {
 	case h.IsKept(): // only a caller that has seen the kept hold knows its token
-		decided.Unfinished = !op.namesTokenOf(h)
+		decided.Unfinished = !slices.Contains(op.Gives, Give{Name: h.Name, Token: h.Token})
 	case h.UntilSuccess || h.KeepOnFailure > 0:
 		decided.Failure = unclaimedFailure
 	default:
 		decided.Unfinished = !h.Session.IsZero() || h.Unrepaired != nil
 	}
 	return &decided
-}
-
-func (op *Release) namesTokenOf(h *Hold) bool {
-	for _, g := range op.Gives {
-		if g.Name == h.Name {
-			return g.Token == h.Token
-		}
-	}
-	return false
 }
