@@ -76,6 +76,9 @@ const (
 	maxPassedFreezes = MaxListed
 	// maxWorkLooks bounds the holds of a run that decide whether it works below a freeze.
 	maxWorkLooks = MaxListed
+	// maxRunLooks bounds the holds that decide whether the release of a whole run is refused (rule 32). Each part of
+	// a large release looks again, so it is far below MaxSearch.
+	maxRunLooks = 10 * MaxSteps
 	// maxOuterHolds bounds the holds of each outer run from which a request inherits.
 	maxOuterHolds = MaxWants
 	// maxTakeoverLooks bounds the holds on a name whose runs are woken out of turn.

@@ -124,7 +124,7 @@ func (t *Table) releaseRun(from sender, op *ReleaseRun) Result {
 	run := Owner{t.caller.User, op.Run}
 	result := Result{Code: RunReleased, Run: op.Run}
 	holds, own := t.firstHolds(t.holdsOf(run)), t.deferredOf(run, from, from.session.IsZero())
-	if name, found := t.firstElsewhere(from, run, holds); found {
+	if name, found := t.firstElsewhere(from, run, max(len(holds), maxRunLooks)); found {
 		if own != nil { // a duplicate gives up
 			t.withdrawAll(own)
 			return result
@@ -154,10 +154,13 @@ func (t *Table) withdrawAll(requests []*Request) {
 	}
 }
 
-// firstElsewhere returns the name of the first of holds that belongs to another client than from, or else the first
-// name of the run's request if that does.
-func (s *state) firstElsewhere(from sender, run Owner, holds []*Hold) (name Name, found bool) {
-	for _, h := range holds {
+// firstElsewhere returns the name of the run's first hold that belongs to another client than from, or else the first
+// name of the run's request if that does. It looks at no more than most holds.
+func (s *state) firstElsewhere(from sender, run Owner, most int) (name Name, found bool) {
+	if !s.has(clientsKeepTheirHolds) {
+		return Name{}, false
+	}
+	for _, h := range first(most, s.holdsOf(run)) {
 		if s.isElsewhere(from, h.Session) {
 			return h.Name, true
 		}

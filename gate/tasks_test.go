@@ -211,6 +211,22 @@ func TestALargeRunIsReleasedInParts(t *testing.T) {
 	}
 }
 
+// The hold elsewhere comes last by name, beyond those that one command may end.
+func TestARefusedReleaseOfALargeRunEndsNoHold(t *testing.T) {
+	for _, c := range []struct{ holds, steps int }{{10, 1}, {MaxSteps + 1, MaxSteps}, {1000, MaxSteps}} {
+		l := newLimited(t)
+		l.Apply(&Command{Op: &RaiseLevel{Level: MaxLevel}}, 1)
+		for i := range c.holds - 1 {
+			l.Apply(&Command{Op: take("big", 0, fmt.Sprint("a/", i))}, 1)
+		}
+		l.Apply(&Command{Session: l.open(0), Op: take("big", 0, "z")}, 1)
+		got := l.WithSteps(c.steps).Apply(&Command{Op: &ReleaseRun{Run: "big"}}, 1).Result
+		if left := l.Snapshot().Size().Holds; got.Code != NotHeld || !got.SameRun || left != c.holds {
+			t.Errorf("with %d steps, %d of %d holds are left: %+v", c.steps, left, c.holds, got)
+		}
+	}
+}
+
 func TestManyWaitsEndInParts(t *testing.T) {
 	l := newLimited(t)
 	l.apply(&Acquire{Run: "holder", Wants: []Want{{Name: ref("tree"), Scope: Tree}}}, Acquired)
