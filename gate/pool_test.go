@@ -57,10 +57,16 @@ func TestPoolsAndLimitsLeaveNoDeadlock(t *testing.T) {
 				refused++
 			}
 		}
-		for range len(universeRuns) {
+		for range 2 * len(universeRuns) { // a run may need one round for an expiry, and one for its release
 			for _, run := range universeRuns {
-				if holds, request := h.pair.model.run(run); request == nil && len(holds) > 0 {
+				holds, request := h.pair.model.run(run)
+				if request == nil && len(holds) > 0 {
 					apply(&gate.Command{Session: h.pair.model.sessions[0].ID, Op: &gate.ReleaseRun{Run: run}})
+				}
+				for _, hold := range holds {
+					if request != nil && avoids(*request, *hold) { // its pool waits for the expiry (rule 24)
+						apply(&gate.Command{Op: &gate.Expire{Windows: []uint64{hold.Window.Token}}})
+					}
 				}
 			}
 		}
