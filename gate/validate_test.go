@@ -31,6 +31,9 @@ func TestCommandsOfClientsAreValid(t *testing.T) {
 		"acquire":        {Session: session, Seq: 1, Op: &gate.Acquire{Run: "r", Wants: wants(refName("a"), refName("a/b")), Wait: gate.MaxWait}},
 		"with a TTL":     {Op: &gate.Acquire{Run: "r", Wants: wants(refName("a")), TTL: gate.MinTTL, Wait: time.Second, Client: client}},
 		"release":        {Op: &gate.Release{Run: "r", Gives: []gate.Give{{Name: refName("b"), Token: 3}, {Name: refName("a")}}}},
+		"with a success": {Op: &gate.Release{Run: "r", Gives: []gate.Give{{Name: refName("a")}}, Claim: gate.ExplicitClaim}},
+		"with no claim":  {Op: &gate.Release{Run: "r", Gives: []gate.Give{{Name: refName("a")}}, Claim: gate.NoClaim}},
+		"with a failure": {Op: &gate.Release{Run: "r", Gives: []gate.Give{{Name: refName("a")}}, Failure: "exit 1", Unfinished: true}},
 		"downgrade":      {Op: &gate.Downgrade{Run: "r", Name: refName("a"), Mode: gate.Shared, Scope: gate.Tree}},
 		"break":          {Op: &gate.Break{Name: keyName("k"), Token: gate.MaxToken - 1, Reason: "host is gone", Client: client}},
 		"open a session": {Op: &gate.OpenSession{TTL: gate.MaxTTL, LockDelay: gate.MaxLockDelay, Client: client}},
@@ -54,6 +57,10 @@ func TestCommandsThatTheTableCannotRelyOnAreInvalid(t *testing.T) {
 		return acquire(func(op *gate.Acquire) { op.Wants = wants(names...) })
 	}
 	give := func(gives ...gate.Give) gate.Command { return gate.Command{Op: &gate.Release{Run: "r", Gives: gives}} }
+	outcome := func(op gate.Release) gate.Command {
+		op.Run, op.Gives = "r", []gate.Give{{Name: refName("a")}}
+		return gate.Command{Op: &op}
+	}
 	var many []gate.Name
 	for i := range gate.MaxWants + 1 {
 		many = append(many, refName(strings.Repeat("a", i+1)))
@@ -95,6 +102,11 @@ func TestCommandsThatTheTableCannotRelyOnAreInvalid(t *testing.T) {
 		"nothing released":      give(),
 		"released twice":        give(gate.Give{Name: refName("a")}, gate.Give{Name: refName("b")}, gate.Give{Name: refName("a")}),
 		"released token":        give(gate.Give{Name: refName("a"), Token: gate.MaxToken}),
+		"unknown claim":         outcome(gate.Release{Claim: gate.NoClaim + 1}),
+		"success and failure":   outcome(gate.Release{Claim: gate.ExplicitClaim, Failure: "exit 1"}),
+		"success, unfinished":   outcome(gate.Release{Claim: gate.ExplicitClaim, Unfinished: true}),
+		"no claim and failure":  outcome(gate.Release{Claim: gate.NoClaim, Failure: "exit 1"}),
+		"no claim, unfinished":  outcome(gate.Release{Claim: gate.NoClaim, Unfinished: true}),
 		"downgrade":             {Op: &gate.Downgrade{Run: "r", Name: refName("a"), Mode: 9}},
 		"break of nothing":      {Op: &gate.Break{Token: 1}},
 		"a long address":        {Op: &gate.Break{Name: refName("a")}, Caller: gate.Caller{Address: strings.Repeat("x", gate.MaxClientBytes+1)}},
