@@ -16,7 +16,7 @@ import (
 )
 
 // The short form shares its machine with other tests.
-var balancedTTL = real.ByLength(client.DefaultTTL, time.Minute)
+var balancedTTL = real.ByLength(measuredTTL, time.Minute)
 
 // A balanced trial has HAProxy, as its recipe configures it, before three nodes with TLS.
 type balanced struct {

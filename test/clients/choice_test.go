@@ -247,7 +247,7 @@ func (x *trial) settleAtFollower() *atFollower {
 	links, open := x.startAt(f.follower)
 	f.links, f.holder, f.waiter = links, x.startHolders(1)[0], x.startClient(name, nil)
 	f.place = x.await(1, 1).Waiters[0]
-	x.idle(client.DefaultTTL) // they open their connections, and forget that the other nodes have failed
+	x.idle(measuredTTL) // they open their connections, and forget that the other nodes have failed
 	open()
 	return f
 }
@@ -269,7 +269,7 @@ func TestClientsOfAFollowerMakeNoConnectionWhenTheLeaderDies(t *testing.T) {
 			link.NewConnections()
 		}
 		x.Leader().Kill()
-		x.idle(client.DefaultTTL)
+		x.idle(measuredTTL)
 		for n, link := range f.links {
 			if count := link.NewConnections(); count > 0 {
 				x.Errorf("%d new connections to %s; the clients were at %s", count, n.Name, f.follower.Name)
@@ -286,7 +286,7 @@ func TestClientsOfACutOffFollowerKeepLockAndPlace(t *testing.T) {
 		f := x.settleAtFollower()
 		p.cut(f.follower)
 		x.Await(patience, "the follower is cut off", func() bool { return !f.follower.Ready() })
-		x.idle(2 * client.DefaultTTL)
+		x.idle(2 * measuredTTL)
 		f.wantLockAndPlace()
 	})
 }

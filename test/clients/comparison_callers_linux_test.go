@@ -7,8 +7,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"lockd/client"
 )
 
 // callers are numbered clients, which each choose a node on their own. They take shared locks with the default TTL.
@@ -33,7 +31,7 @@ type consoleCallers struct {
 }
 
 func (c *consoleCallers) start(number int, ref string, wait time.Duration) {
-	config := options{"ttl": client.DefaultTTL.Seconds()}
+	config := options{"ttl": measuredTTL.Seconds()}
 	if c.g.kind.sharesNodes { // nothing listens at the further address
 		config["addresses"] = append(slices.Clip(c.g.urls), fmt.Sprint("https://127.0.0.1:", 1000+number))
 	}

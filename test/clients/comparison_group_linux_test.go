@@ -152,7 +152,7 @@ func (g *group) startFleet() {
 func (g *group) stagger(count int, start func(i int)) {
 	began := time.Now()
 	for i := range count {
-		g.idle(time.Until(began.Add(client.DefaultTTL / 3 * time.Duration(i) / time.Duration(count))))
+		g.idle(time.Until(began.Add(measuredTTL / 3 * time.Duration(i) / time.Duration(count))))
 		start(i)
 	}
 }
@@ -189,7 +189,7 @@ func (g *group) judgeFleet() {
 		g.must(err)
 		least = min(least, left)
 	}
-	if least > client.DefaultTTL.Seconds() {
+	if least > measuredTTL.Seconds() {
 		g.Fatalf("%s has recorded no lease", g.prefix)
 	}
 	for i := range g.kind.holders {
@@ -234,7 +234,7 @@ func (g *group) tryFirstLocks() {
 }
 
 func (g *group) cycle(loner *driver) {
-	loner.do(step{Do: "lock", Names: []any{g.prefix + "/loner"}, Config: options{"ttl": client.DefaultTTL.Seconds()}})
+	loner.do(step{Do: "lock", Names: []any{g.prefix + "/loner"}, Config: options{"ttl": measuredTTL.Seconds()}})
 	loner.want("held .*")
 	loner.do(step{Do: "release"}).want("released")
 }

@@ -158,7 +158,7 @@ func (r *round) measure() map[subject]pair {
 	mishaps.Go(func() { r.must(blocker.Release(r.Context())) })
 	r.together((*group).awaitGrants)
 	mishaps.Wait()
-	r.idle(time.Until(began.Add(client.DefaultTTL)))
+	r.idle(time.Until(began.Add(measuredTTL)))
 	r.together((*group).judgeFleet)
 
 	r.together((*group).startNewcomers)

@@ -21,8 +21,9 @@ type options map[string]any
 //	join     waits for those, and counts the first words of their results: "held=2 refused=1"
 //	check    asks Lock for its token: "valid TOKEN"
 //	refs     asks Lock for its slot, references and their slots: "slot 1 of a=1 b=0"
-//	enter    runs a block under Lock, which prints "inside" first: "released"
-//	release  releases Lock: "released"
+//	enter    runs a block under Lock, which prints "inside" first, and claims a success only in Python: "released"
+//	release  releases Lock without a claim of success: "released"
+//	succeed  releases Lock as a success: "released"
 //	fail     runs a block under a new lock, which fails with a long text of several lines: "thrown"
 //	abandon  gives Lock back without a result: "released"
 //	work     runs a block under a new lock, which ends as End says: "ended"
@@ -39,7 +40,8 @@ type options map[string]any
 // SIGINT makes lock respond "cancelled". The program exits normally at the end of its input.
 type step struct {
 	Do string
-	// Client names a client. The first step that uses it creates it with Config.
+	// Client names a client. The first step that uses it creates it with Config. Its "ttl" is longTTL unless it is
+	// set. With nil, the driver gets no "ttl", and must leave the client's default.
 	Client string
 	Config options
 	// In Lock and Names, start and churn replace "#" with a number. The default of Names is name.
@@ -72,6 +74,9 @@ func (x *trial) limitFiles(files int) {
 func (d *driver) do(s step) *driver {
 	config := options{"ttl": longTTL}
 	maps.Copy(config, s.Config)
+	if config["ttl"] == nil {
+		delete(config, "ttl")
+	}
 	if s.Config = config; s.Names == nil {
 		s.Names = []any{name}
 	}

@@ -35,7 +35,7 @@ func inEachLanguageWith(t *testing.T, connections int, test func(*trial)) {
 
 // startClient starts a process that locks ref, because the clients of one process may share their connections.
 func (x *trial) startClient(ref string, with options) *driver {
-	config := options{"ttl": client.DefaultTTL.Seconds()}
+	config := options{"ttl": measuredTTL.Seconds()}
 	return x.console().do(step{Do: "lock", Names: []any{ref}, Config: config, Options: with})
 }
 
@@ -63,20 +63,20 @@ func TestAFleetKeepsItsLocksAndPlaces(t *testing.T) {
 			x.startClient(name, nil)
 		}
 		before := x.await(1, waiters).Waiters
-		x.idle(3 * client.DefaultTTL)
+		x.idle(3 * measuredTTL)
 		status, err := x.admin.Status(x.Context())
 		if x.must(err); len(status.Obstacles) > 0 {
 			x.Errorf("a healthy fleet causes the warnings %+v", status.Obstacles)
 		}
 		x.Leader().Kill()
-		x.idle(client.DefaultTTL)
+		x.idle(measuredTTL)
 		x.StartAll()
 		for _, n := range x.Nodes {
 			n.Stop()
 			x.StartAll()
 			x.idle(2 * time.Second)
 		}
-		x.idle(client.DefaultTTL)
+		x.idle(measuredTTL)
 		wantValid(held)
 		isSame := func(a, b api.Wait) bool { return a.Request == b.Request }
 		if after := x.await(1, waiters).Waiters; !slices.EqualFunc(before, after, isSame) {
@@ -97,7 +97,7 @@ func TestANewcomerLearnsOfTheLimitAndHoldersKeepTheirLocks(t *testing.T) {
 			go func() { _, _ = c.Lock(x.Context(), fmt.Sprint("others/", i)) }() // about half of them must wait
 			x.idle(20 * time.Millisecond)
 		}
-		x.idle(2 * client.DefaultTTL)
+		x.idle(2 * measuredTTL)
 		x.startClient(name, options{"wait": 0}).want("unavailable .*limit of connections.*more memory.*")
 		wantValid(held)
 	})

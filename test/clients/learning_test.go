@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"lockd/api"
-	"lockd/client"
 	"lockd/test/badnode"
 	"lockd/test/real"
 )
@@ -22,7 +21,7 @@ func learnsVoters(x *trial) {
 	given := x.Followers()[0]
 	gone := "https://127.0.0.1:" + strconv.Itoa(real.Ports(x.T, 1))
 	// A keepalive gets a quarter of the TTL, which must cover a young JVM's handshake with the learned node.
-	ttl := client.DefaultTTL.Seconds()
+	ttl := measuredTTL.Seconds()
 	holder := x.holdAt(name, ttl, gone, given.URL)
 	x.Await(patience, "the client has used a first list", func() bool { return requestsAt(given, "/v1/voters") >= 2 })
 	given.Kill()

@@ -62,7 +62,7 @@ func newNamedCluster(t *testing.T) *namedCluster {
 	x := &namedCluster{
 		trial:  &trial{T: t, Cluster: real.NewClosed(t, binaries, 3)},
 		fronts: map[*real.Node]*real.Proxy{},
-		ttl:    real.ByLength(client.DefaultTTL, time.Minute),
+		ttl:    real.ByLength(measuredTTL, time.Minute),
 	}
 	x.ServeTLS()
 	var urls []string

@@ -87,7 +87,7 @@ func tree(ref string) claim {
 	return claim{names: []string{ref}, options: options{"tree": true}, rival: ref + "/below", isShared: true}
 }
 
-// knowsOwnLosses has no stream and a long TTL, so the cluster cannot tell the driver of a loss.
+// knowsOwnLosses has no stream, so only a keepalive could tell the driver of a loss, and the checks come sooner.
 func knowsOwnLosses(x *trial) {
 	x.useProxy(withoutStream)
 	x.occupy("busy")

@@ -38,11 +38,15 @@ func TestMain(m *testing.M) {
 	os.Exit(real.BuildAndRun(m, &binaries, false))
 }
 
-// patience limits each wait. It is below a third of longTTL, so that neither a keepalive nor an
-// expiry can do what a scenario expects at once.
 const (
+	// patience limits each wait. It is far below longTTL, in seconds, so that no expiry can do what a scenario
+	// expects of the client.
 	patience = 40 * time.Second
 	longTTL  = 300
+	// measuredTTL is the TTL that the times of the fault tests and of the comparison assume.
+	measuredTTL = 15 * time.Second
+	// keepalivePeriod is the time between two keepalives with that TTL or a longer one.
+	keepalivePeriod = 5 * time.Second
 )
 
 var languages = []struct {

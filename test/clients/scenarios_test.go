@@ -17,6 +17,7 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/internal/chans"
 	"lockd/test/badnode"
 	"lockd/test/real"
 )
@@ -44,10 +45,13 @@ var scenarios = []struct {
 	{name: "leaves a failure kept if its retry gives up", run: leavesFailureKept},
 	{name: "tells of a failure, and keeps the lock after it", run: tellsAndKeepsFailures},
 	{name: "reports a success only for a success", run: reportsOutcomes},
+	{name: "takes no plain release, close or exit for a success", run: claimsNoSuccess},
+	{name: "lets the first release decide", run: letsFirstReleaseDecide},
 	{name: "reports no success for a lock that it gives back by itself", run: reportsNoOutcomeOfItsOwn},
-	{name: "lifts a kept failure after a retry that reports none", run: liftsFailureAfterRetry},
+	{name: "lifts a kept failure only after a retry that succeeds", run: liftsFailureAfterRetry},
 	{name: "releases after an error or a cancelled wait", run: alwaysReleases},
 	{name: "keeps a lock beyond its TTL, until it dies", run: keepsAlive},
+	{name: "has a TTL of 1 minute, and renews it every 5 s", run: renewsDefaultTTL},
 	{name: "reports a break, a release from elsewhere and a closed session at once", run: reportsLosses},
 	{name: "reports a break without a stream", run: reportsWithoutStream},
 	{name: "reports a cut network before the lock is free", run: stopsInTime},
@@ -160,27 +164,48 @@ func keepsAlive(x *trial) {
 	x.start(job{}).want("held 2 0 expired")
 }
 
+func renewsDefaultTTL(x *trial) {
+	keepalives := make(chan time.Time, 16)
+	x.useProxy(func(node http.Handler, w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/keepalive") {
+			chans.TrySend(keepalives, time.Now())
+		}
+		withoutStream(node, w, r)
+	})
+	x.console().do(step{Do: "lock", Config: options{"ttl": nil}}).want("held .*")
+	list, err := x.admin.SessionList(x.Context(), client.Page{})
+	x.must(err)
+	if len(list.Sessions) != 1 || list.Sessions[0].TTLMS != time.Minute.Milliseconds() {
+		x.Fatalf("the sessions are %+v, want one with a TTL of 1 minute", list.Sessions)
+	}
+	first := fromProxy(x, keepalives)
+	if gap := fromProxy(x, keepalives).Sub(first); (gap - keepalivePeriod).Abs() > 2*time.Second {
+		x.Errorf("the keepalives are %v apart, want %v", gap, keepalivePeriod)
+	}
+}
+
 func (x *trial) breakLock() {
 	_, err := x.admin.LockBreak(x.Context(), api.LockBreak{Ref: name, Token: x.await(1, 0).Holders[0].Token, Reason: "test"})
 	x.must(err)
 }
 
 func reportsLosses(x *trial) {
+	const atOnce = keepalivePeriod / 2 // so that the first keepalive comes too late to tell the client
 	former := x.hold(job{Run: "r"})
 	release := api.LockRelease{Ref: name, RunID: "r", Token: x.await(1, 0).Holders[0].Token}
 	_, err := x.admin.LockRelease(x.Context(), release)
 	x.must(err)
-	former.want("lost")
+	former.wantBy(time.Now(), atOnce, "lost")
 	holder := x.hold(job{Run: "r"})
 	former.tell("release").want("lost")
 	_, err = x.admin.SessionClose(x.Context(), x.await(1, 0).Holders[0].Session)
 	x.must(err)
-	holder.want("lost")
+	holder.wantBy(time.Now(), atOnce, "lost")
 
 	holder = x.hold(job{LockDelay: 60})
 	x.start(job{Wait: new(1.0)}).want("refused occupied") // the holder's stream is open by now
 	x.breakLock()
-	holder.want("lost")
+	holder.wantBy(time.Now(), atOnce, "lost")
 	holder.tell("check").want("lost")
 	x.start(job{Wait: new(0.0)}).want("refused occupied")
 }

@@ -37,6 +37,6 @@ func tellsAndKeepsFailures(x *trial) {
 		x.Errorf("after the failure, the holder is %+v", h)
 	}
 	d.do(step{Do: "lock", Lock: "retry", Options: options{"run_id": "two", "keep_on_failure": 600}}).want("held .*")
-	d.do(step{Do: "release", Lock: "retry"}).want("released")
+	d.do(step{Do: "succeed", Lock: "retry"}).want("released")
 	x.await(0, 0)
 }

@@ -1,13 +1,18 @@
 package clients
 
 import (
+	"fmt"
 	"os"
+	"strings"
 	"time"
 
 	"lockd/api"
 )
 
 var untilSuccess = options{"min_hold": 3600, "until_success": true, "wait": 0}
+
+// unclaimed is the failure of a release that claims no success, for a lock that needs an outcome.
+const unclaimed = "released without a claim of success"
 
 // track stores name as a resource, so that the cluster records how its jobs end.
 func (x *trial) track() {
@@ -30,13 +35,27 @@ func (x *trial) wantRecord(hasSucceeded bool, failures uint32) {
 	}
 }
 
+// wantKept waits until ref is kept after a failure whose text contains failure.
+func (x *trial) wantKept(ref, failure string) {
+	x.Helper()
+	var holders []api.Hold
+	x.Await(patience, ref+" is kept or free", func() bool {
+		state, err := x.admin.LockGet(x.Context(), ref)
+		x.must(err)
+		holders = state.Holders
+		return len(holders) == 0 || holders[0].Kept
+	})
+	if len(holders) != 1 || !strings.Contains(holders[0].Failure, failure) {
+		x.Fatalf("the holders of %s are %+v, want one that is kept after %q", ref, holders, failure)
+	}
+}
+
 func reportsOutcomes(x *trial) {
 	x.track()
 	d := x.console()
 	d.do(step{Do: "lock", Options: options{"until_success": true}}).want("(?i)(refused|invalid) .*min_?hold.*")
 	for _, o := range []options{nil, untilSuccess} {
 		d.do(step{Do: "work", End: "cancel", Options: o}).want("ended")
-		d.do(step{Do: "work", End: "trap", Options: o}).want("ended")
 		d.do(step{Do: "lock", Options: o}).want("held .*")
 		d.do(step{Do: "abandon"}).want("released")
 		x.wantRecord(false, 0)
@@ -44,22 +63,87 @@ func reportsOutcomes(x *trial) {
 	d.do(step{Do: "fail", Options: untilSuccess}).want("thrown")
 	d.do(step{Do: "work", End: "timeout", Options: untilSuccess}).want("ended")
 	x.wantRecord(false, 2)
-	if x.language == "TypeScript" || x.language == "Java" { // their blocks cannot see an exception
-		d.do(step{Do: "lock", Options: untilSuccess}).want("held .*")
-		d.do(step{Do: "enter"}).want("inside")
-		d.want("released")
-		x.wantRecord(false, 3)
-	}
 	d.do(step{Do: "work", End: "return", Options: untilSuccess}).want("ended")
 	x.wantRecord(true, 0)
 	d.do(step{Do: "lock", Options: untilSuccess}).want("refused occupied .*")
 
 	key := step{Do: "lock", Key: true, Options: untilSuccess}
-	d.do(key).want("held .*")
-	d.do(step{Do: "abandon"}).want("released")
-	d.do(key).want("held .*")
-	d.do(step{Do: "release"}).want("released")
+	for _, ending := range []string{"abandon", "release", "succeed"} {
+		d.do(key).want("held .*")
+		d.do(step{Do: ending}).want("released")
+	}
 	d.do(key).want("refused occupied .*")
+}
+
+func letsFirstReleaseDecide(x *trial) {
+	x.track()
+	d := x.console()
+	for _, first := range []string{"release", "abandon"} {
+		d.do(step{Do: "lock"}).want("held .*")
+		d.do(step{Do: first}).want("released")
+		d.do(step{Do: "succeed"}).want(anyError + ".*")
+		x.wantRecord(false, 0)
+	}
+	d.do(step{Do: "lock", Options: options{"min_hold": 3600, "until_success": true, "keep_on_failure": 600}})
+	d.want("held .*")
+	d.do(step{Do: "succeed"}).want("released")
+	d.do(step{Do: "release"}).want("released")
+	d.do(step{Do: "close"}).want("closed")
+	x.wantRecord(true, 0)
+}
+
+// unclaimedReleases returns the ways to get a lock and release it without a claim of success.
+func (x *trial) unclaimedReleases() map[string]func(ref string, o options) {
+	d := x.console()
+	lock := func(d *driver, client, ref string, o options) {
+		d.do(step{Do: "lock", Client: client, Names: []any{ref}, Options: o}).want("held .*")
+	}
+	closed := 0
+	ways := map[string]func(string, options){
+		"release": func(ref string, o options) {
+			lock(d, "", ref, o)
+			d.do(step{Do: "release"}).want("released")
+		},
+		"cancelled block": func(ref string, o options) {
+			d.do(step{Do: "work", End: "trap", Names: []any{ref}, Options: o}).want("ended")
+		},
+		"close": func(ref string, o options) {
+			closed++
+			lock(d, fmt.Sprint(closed), ref, o)
+			d.do(step{Do: "close", Client: fmt.Sprint(closed)}).want("closed")
+		},
+		"exit": func(ref string, o options) {
+			exiting := x.console()
+			lock(exiting, "", ref, o)
+			x.must(exiting.in.Close())
+			exiting.want("exit")
+		},
+	}
+	if x.language != "Python" { // its block sees how the work ended
+		ways["scope"] = func(ref string, o options) {
+			lock(d, "", ref, o)
+			d.do(step{Do: "enter"}).want("inside")
+			d.want("released")
+		}
+	}
+	return ways
+}
+
+func claimsNoSuccess(x *trial) {
+	x.track()
+	var failures uint32
+	for way, release := range x.unclaimedReleases() {
+		x.Log(way)
+		release(name, nil)
+		x.wantRecord(false, failures)
+
+		release(name, untilSuccess)
+		failures++
+		x.wantRecord(false, failures)
+
+		release("kept/"+way, options{"keep_on_failure": 600})
+		x.wantKept("kept/"+way, unclaimed)
+	}
 }
 
 func reportsNoOutcomeOfItsOwn(x *trial) {
@@ -83,34 +167,35 @@ func reportsNoOutcomeOfItsOwn(x *trial) {
 	d.do(step{Do: "release"}).want("lost .*")
 	x.wantRecord(false, 0)
 
-	d.do(step{Do: "lock", Client: "closed", Options: untilSuccess}).want("held .*")
-	d.do(step{Do: "close", Client: "closed"}).want("closed")
-	x.wantRecord(false, 0)
-
-	d.do(step{Do: "lock", Options: untilSuccess}).want("held .*")
-	x.must(d.in.Close())
-	d.want("exit")
+	d.do(step{Do: "lock", Options: options{"keep_on_failure": 600}}).want("held .*")
+	x.breakLock()
+	d.do(step{Do: "succeed"}).want("lost .*")
 	x.wantRecord(false, 0)
 	x.await(0, 0)
 }
 
-// A client can only guess that a block without an error was cancelled.
 func liftsFailureAfterRetry(x *trial) {
 	d := x.console()
+	retry := options{"run_id": "v42"}
 	d.do(step{Do: "work", End: "cancel", Options: options{"run_id": "v42", "keep_on_failure": 600}}).want("ended")
-	strict := options{"run_id": "v42", "min_hold": 3600, "until_success": true}
-	d.do(step{Do: "work", End: "trap", Options: strict}).want("ended")
-	if h := x.await(1, 0).Holders[0]; !h.Kept {
-		x.Fatalf("after a cancelled retry, the holder is %+v", h)
+	for _, o := range []options{retry, {"run_id": "v42", "min_hold": 3600, "until_success": true}} {
+		d.do(step{Do: "work", End: "trap", Options: o}).want("ended")
+		x.wantKept(name, "")
+		d.do(step{Do: "lock", Options: o}).want("held .*")
+		d.do(step{Do: "release"}).want("released")
+		x.wantKept(name, "")
 	}
-	d.do(step{Do: "work", End: "trap", Options: options{"run_id": "v42"}}).want("ended")
+	d.do(step{Do: "lock", Options: retry}).want("held .*")
+	d.do(step{Do: "succeed"}).want("released")
 	x.await(0, 0)
 
 	crashed := api.LockAcquire{Ref: name, RunID: "v43", TTL: api.Duration(time.Second)}
 	crashed.KeepOnFailure = api.Duration(time.Hour)
 	_, err := x.admin.LockAcquire(x.Context(), crashed)
 	x.must(err)
-	x.Await(patience, "the hold is kept", func() bool { return x.await(1, 0).Holders[0].Kept })
+	x.wantKept(name, "")
 	d.do(step{Do: "work", End: "trap", Options: options{"run_id": "v43"}}).want("ended")
+	x.wantKept(name, "")
+	d.do(step{Do: "work", End: "return", Options: options{"run_id": "v43"}}).want("ended")
 	x.await(0, 0)
 }

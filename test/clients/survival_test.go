@@ -14,6 +14,7 @@ import (
 // survivals are the rows of the libraries in docs/GUARANTEES.md.
 var survivals = []struct{ ttl, outage time.Duration }{
 	{15 * time.Second, 6 * time.Second},
+	{time.Minute, 50 * time.Second},
 	{2 * time.Minute, 70 * time.Second},
 }
 
@@ -68,7 +69,7 @@ func (x *trial) survives(ttl, outage time.Duration) {
 		programs[kind] = x.console()
 	}
 	for i := range clients {
-		next := time.After(ttl / 3 / clients)
+		next := time.After(keepalivePeriod / clients)
 		for kind, d := range programs {
 			id := fmt.Sprint(kind, i)
 			d.do(step{Do: "lock", Client: id, Lock: id, Names: []any{id}, Config: options{"ttl": ttl.Seconds()}})

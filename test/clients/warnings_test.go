@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -15,7 +16,7 @@ func TestPythonNodeAndJavaSayWhatWasNotRecorded(t *testing.T) {
 	needDrivers(t)
 	t.Parallel()
 	for title, run := range map[string]func(*trial, func(string) int){
-		"cut short": warnsOfAStoppedBlock, "outage": warnsOfAnUnconfirmedSuccess, "refusal": keepsOutcomeAfterARefusal,
+		"unclaimed": warnsOfAnUnclaimedRelease, "outage": warnsOfAnUnconfirmedSuccess, "refusal": keepsOutcomeAfterARefusal,
 	} {
 		for _, language := range languages[1:] {
 			t.Run(title+"/"+language.name, func(t *testing.T) {
@@ -26,18 +27,19 @@ func TestPythonNodeAndJavaSayWhatWasNotRecorded(t *testing.T) {
 				run(x, func(warning string) int {
 					text, err := os.ReadFile(log)
 					x.must(err)
-					return strings.Count(string(text), warning)
+					return len(regexp.MustCompile("(?m)^.*"+warning).FindAll(text, -1)) // lines
 				})
 			})
 		}
 	}
 }
 
-func warnsOfAStoppedBlock(x *trial, count func(string) int) {
+// The warning names the call that claims a success.
+func warnsOfAnUnclaimedRelease(x *trial, count func(string) int) {
 	d := x.console()
 	wantWarnings := func(want int, after string) {
 		x.Helper()
-		if got := count("no success is recorded for " + name); got != want {
+		if got := count("succeed"); got != want {
 			x.Fatalf("after %s, there are %d warnings, want %d", after, got, want)
 		}
 	}
@@ -45,20 +47,20 @@ func warnsOfAStoppedBlock(x *trial, count func(string) int) {
 	d.do(step{Do: "work", End: "cancel", Options: untilSuccess}).want("ended")
 	d.do(step{Do: "lock", Options: untilSuccess}).want("held .*")
 	d.do(step{Do: "abandon"}).want("released")
-	wantWarnings(0, "outcomes that the program knows")
+	d.do(step{Do: "lock"}).want("held .*")
+	d.do(step{Do: "release"}).want("released")
+	wantWarnings(0, "releases that need no claim")
 
 	d.do(step{Do: "work", End: "trap", Options: untilSuccess}).want("ended")
-	warnings := 1
-	wantWarnings(warnings, "a cancelled block that returned")
-	if x.language != "Python" { // their blocks cannot see an exception
-		d.do(step{Do: "lock", Options: untilSuccess}).want("held .*")
-		d.do(step{Do: "enter"}).want("inside")
-		d.want("released")
-		warnings++
-		wantWarnings(warnings, "a block without a release")
-	}
-	d.do(step{Do: "work", End: "return", Options: untilSuccess}).want("ended")
-	wantWarnings(warnings, "a success")
+	wantWarnings(1, "a cancelled block that returned")
+	d.do(step{Do: "lock", Options: untilSuccess}).want("held .*")
+	d.do(step{Do: "release"}).want("released")
+	d.do(step{Do: "release"}).want("released")
+	wantWarnings(2, "a plain release")
+	d.do(step{Do: "lock", Options: untilSuccess}).want("held .*")
+	d.do(step{Do: "succeed"}).want("released")
+	d.do(step{Do: "release"}).want("released")
+	wantWarnings(2, "a success")
 }
 
 func warnsOfAnUnconfirmedSuccess(x *trial, count func(string) int) {
@@ -67,7 +69,7 @@ func warnsOfAnUnconfirmedSuccess(x *trial, count func(string) int) {
 	for _, node := range x.Nodes {
 		node.Kill()
 	}
-	d.do(step{Do: "release"}).want("released")
+	d.do(step{Do: "succeed"}).want("released")
 	x.Await(patience, "the client warns", func() bool { return count("has not confirmed the success of "+name) == 1 })
 }
 
