@@ -56,7 +56,7 @@ type Client struct {
 	cancel context.CancelCauseFunc
 	// background counts the goroutines that Close waits for.
 	background waitgroup.Group
-	// blocks counts the functions of WithLock and Campaign that are running.
+	// blocks counts the functions of WithLock and Campaign that are running or wait for their lock.
 	blocks    waitgroup.Group
 	closeOnce sync.Once
 	// closed is closed when Close has finished, which may be after it has returned.

@@ -49,7 +49,7 @@ type Config struct {
 	// program.
 	Name string
 	// TTL is how long the cluster keeps the locks of a client that it does not hear
-	// from: 1 s to 24 h. The default is DefaultTTL.
+	// from: 1 s to 24 h. The default is DefaultTTL, and 15 s for Campaign.
 	TTL time.Duration
 	// LockDelay is how long the locks stay blocked for every run after the session of the
 	// client has expired or an operator has broken them.
@@ -77,12 +77,12 @@ type Config struct {
 	authority string
 }
 
-// DefaultConfig returns the configuration of a client of the local cluster.
+// DefaultConfig returns the configuration of a client of the local cluster. It leaves TTL zero, because that
+// default depends on the call.
 func DefaultConfig() Config {
 	return Config{
 		Addrs:  []string{"http://127.0.0.1:7410", "http://127.0.0.1:7420", "http://127.0.0.1:7430"},
 		Name:   filepath.Base(os.Args[0]),
-		TTL:    DefaultTTL,
 		Logger: slog.Default(),
 	}
 }
@@ -108,13 +108,13 @@ func SplitAddrs(list string) []string {
 	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 }
 
-// withDefaults returns c with the defaults in place of zero values.
+// withDefaults returns c with the defaults in place of zero values, except for TTL.
 func (c Config) withDefaults() Config {
 	d := DefaultConfig()
 	if len(c.Addrs) == 0 {
 		c.Addrs = d.Addrs
 	}
-	c.Name, c.TTL, c.Logger = cmp.Or(c.Name, d.Name), cmp.Or(c.TTL, d.TTL), cmp.Or(c.Logger, d.Logger)
+	c.Name, c.Logger = cmp.Or(c.Name, d.Name), cmp.Or(c.Logger, d.Logger)
 	return c
 }
 
@@ -122,6 +122,7 @@ func (c Config) withDefaults() Config {
 // the files.
 func (c Config) Validate() error {
 	c = c.withDefaults()
+	c.TTL = cmp.Or(c.TTL, DefaultTTL)
 	for _, addr := range c.Addrs {
 		if path, found := strings.CutPrefix(addr, wire.SocketScheme); found && path != "" {
 			continue

@@ -6,8 +6,8 @@
 //		return build(ctx, guard.Token())
 //	})
 //
-// [Client.WithLock] records an error or a panic as a failure. [Client.Lock] returns a guard, for a lock that
-// outlives a function.
+// [Client.WithLock] records nil as a success, and an error or a panic as a failure. [Client.Lock] returns a guard,
+// for a lock that outlives a function. [Guard.Succeed] releases it as a success, and [Guard.Release] claims none.
 //
 // # What a guard promises
 //

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"slices"
 	"sync"
 	"time"
 
@@ -21,16 +22,21 @@ import (
 // error of Lock, such as the one of ctx or ErrForbidden. Reason tells observers who leads.
 // Candidates must not share a run.
 //
-// A term is a success (rule 29) only if lead returns nil before its context is done. To report a failure,
-// lead calls Guard.Fail.
+// Each term has the outcome that WithLock would record for lead (rule 29). The TTL is 15 s, unless Config.TTL or the
+// TTL option sets another.
 func (c *Client) Campaign(
 	ctx context.Context, ref string, lead func(context.Context, *Guard) error, opts ...Option,
 ) error {
 	if lead == nil {
 		return invalid("Campaign needs a function that leads")
 	}
+	opts = append(slices.Clip(opts), func(r *lockRequest) {
+		if !r.hasTTL {
+			r.ttl = electionTTL
+		}
+	})
 	for {
-		guard, err := c.Lock(ctx, ref, opts...)
+		guard, err := c.enterBlock(ctx, ref, opts)
 		if err == nil {
 			var lost bool
 			if lost, err = c.serveTerm(ctx, guard, lead); !lost {
@@ -49,31 +55,11 @@ func (c *Client) Campaign(
 func (c *Client) serveTerm(
 	ctx context.Context, guard *Guard, lead func(context.Context, *Guard) error,
 ) (lost bool, err error) {
-	release := guard.Abandon
-	defer func() {
+	err = runBlock(ctx, guard, lead, func(r report) {
 		cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
 		defer cancel()
-		wasBegun := guard.state.releaseBegun.Load()
-		_ = release(cleanup) // it continues in the background
-		if c.leavesReleaseToClose(guard.Err()) {
-			c.awaitRelease(cleanup, guard, wasBegun)
-		}
-	}()
-	if ctx.Err() != nil {
-		return false, ended(ctx)
-	}
-	if ok := c.blocks.Add(); !ok {
-		return false, ErrClosed
-	}
-	defer c.blocks.Done()
-	term, stop := merge(guard.Context(), ctx)
-	defer stop()
-	err = lead(term, guard)
-	if err == nil && ctx.Err() == nil {
-		release = guard.Release
-	} else if err == nil {
-		guard.warnOfLostSuccess(ctx)
-	}
+		_ = c.leaveBlock(cleanup, guard, r) // it continues in the background
+	})
 	if cause := guard.Err(); errors.Is(cause, ErrClosed) {
 		return false, cause
 	}

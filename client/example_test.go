@@ -50,6 +50,33 @@ func ExampleClient_Lock() {
 	// Output: built: true
 }
 
+// The export runs until it has succeeded once in 12 hours. An early return or a panic is no success.
+func ExampleGuard_Succeed() {
+	ctx := context.Background()
+	c, err := client.Default()
+	if err != nil {
+		log.Fatal(err)
+	}
+	daily := func(export func(context.Context) error) error {
+		guard, err := c.TryLock(ctx, "jobs/export", client.MinHold(12*time.Hour), client.UntilSuccess())
+		if err != nil {
+			return err
+		}
+		defer guard.Release(ctx) // changes nothing after Succeed
+		if err := export(guard.Context()); err != nil {
+			return err
+		}
+		return guard.Succeed(ctx)
+	}
+	fmt.Println(daily(func(context.Context) error { return errors.New("disk full") }))
+	fmt.Println(daily(context.Context.Err))
+	fmt.Println("done for today:", errors.Is(daily(context.Context.Err), client.ErrOccupied))
+	// Output:
+	// disk full
+	// <nil>
+	// done for today: true
+}
+
 // The second pipeline does not wait. It learns who holds the lock.
 func ExampleClient_TryLock() {
 	ctx := context.Background()

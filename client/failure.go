@@ -12,9 +12,74 @@ import (
 	"lockd/api"
 )
 
+// A report is what the program has said about its work when it releases a lock.
+type report struct {
+	kind reportKind
+	// failure is set for the kind reportFailure.
+	failure api.Failed
+}
+
+type reportKind uint8
+
+const (
+	reportUnclaimed reportKind = iota + 1
+	reportSuccess
+	reportFailure
+	reportAbandoned
+)
+
+// unclaimedFailure is recorded for an unclaimed release of a lock that needs an outcome, and logUnclaimed is logged.
+const (
+	unclaimedFailure = "released without a claim of success"
+	logUnclaimed     = "lockd: a lock with UntilSuccess or KeepOnFailure was " + unclaimedFailure +
+		", which counts as a failure. Call Guard.Succeed when the work is done"
+)
+
+// unfinished is the outcome of a hold until a guard reports another.
+var unfinished = api.Failed{Unfinished: true}
+
+// outcome decides what the cluster is told of a release (rule 29). lacksClaim says that the cluster records a failure
+// only because no success was claimed. The caller must hold session.mu, and must have set g.err.
+func (g *guardState) outcome(r report) (outcome api.Failed, lacksClaim bool) {
+	switch {
+	case r.kind == reportFailure:
+		r.failure.Unfinished = r.failure.Unfinished || g.err != nil // the loss or Close has stopped the work
+		return r.failure, false
+	case r.kind == reportSuccess && g.err == nil:
+		return api.Failed{}, false
+	case r.kind == reportAbandoned, errors.Is(g.err, ErrLost):
+		return unfinished, false
+	case slices.ContainsFunc(g.holds, func(h *hold) bool { return h.needsOutcome }):
+		isLastGuard := slices.ContainsFunc(g.holds, func(h *hold) bool { return h.guards == 1 })
+		return api.Failed{Failure: unclaimedFailure}, isLastGuard
+	}
+	return unfinished, false
+}
+
+// Succeed releases the lock like Release, and records a success (rule 29), even if ctx is done. A deferred Release
+// then changes nothing:
+//
+//	defer guard.Release(ctx)
+//	if err := work(guard.Context()); err != nil {
+//		return err
+//	}
+//	return guard.Succeed(ctx)
+//
+// It records no success, and returns ErrLost, ErrClosed or ErrReleased, if the lock was lost, the client was closed or
+// the guard was released in another way. If other guards share the hold, the last one decides.
+func (g *Guard) Succeed(ctx context.Context) error {
+	err := g.release(ctx, report{kind: reportSuccess})
+	g.state.s.mu.Lock()
+	defer g.state.s.mu.Unlock()
+	if g.state.firstRelease != reportSuccess {
+		return errors.Join(fmt.Errorf("client: no success is recorded for %s: %w", g.state.names(), ErrReleased), err)
+	}
+	return err
+}
+
 // Fail is Release for work that has failed with cause. The history of the lock and its next holder get
 // the text of cause, so it must contain no secret. A lock with KeepOnFailure is kept. With a nil cause, Fail
-// is Release.
+// is Succeed.
 //
 // If cause is context.Canceled, or ctx was cancelled, the failure does not count among a resource's failures in a
 // row. An exceeded deadline does.
@@ -22,9 +87,9 @@ import (
 // If other guards share the hold, the last one decides.
 func (g *Guard) Fail(ctx context.Context, cause error) error {
 	if cause == nil {
-		return g.Release(ctx)
+		return g.Succeed(ctx)
 	}
-	return g.release(ctx, failureOf(ctx, cause))
+	return g.release(ctx, report{kind: reportFailure, failure: failureOf(ctx, cause)})
 }
 
 // failureOf survives a panic in the methods of cause, as with a nil pointer, so that the lock is still released.
@@ -41,62 +106,10 @@ func failureOf(ctx context.Context, cause error) (failed api.Failed) {
 	return failed
 }
 
-// Abandon is Release for work that has neither succeeded nor failed (rule 29). After Release or Fail it changes
-// nothing. Defer it, so that an early return or a panic is no success:
-//
-//	defer guard.Abandon(cleanup)
-//	err = work(ctx)
-//	return errors.Join(err, guard.Fail(cleanup, err))
-func (g *Guard) Abandon(ctx context.Context) error { return g.release(ctx, unfinished) }
-
-// unfinished is the outcome of a hold until a guard reports another.
-var unfinished = api.Failed{Unfinished: true}
-
-// warnOfLostSuccess is called before a release that reports no success only because ctx is done. A cancellation is
-// how programs stop their work, so it gets a warning only with UntilSuccess or KeepOnFailure.
-func (g *Guard) warnOfLostSuccess(ctx context.Context) {
-	if g.Err() != nil || !g.state.isLastGuard() {
-		return
-	}
-	warn := func(text string) {
-		g.state.s.c.config.Logger.Warn(text, "names", g.state.names(), "run", g.state.run, "cause", context.Cause(ctx))
-	}
-	if g.state.keepsOnFailure {
-		warn("lockd: KeepOnFailure does not apply, because the work reported no failure after its context was done. " +
-			"To keep the lock after unfinished work, return ctx.Err() to WithLock, or pass it to Guard.Fail")
-	}
-	isLate := errors.Is(ctx.Err(), context.DeadlineExceeded)
-	needsSuccess := isLate || g.state.untilSuccess
-	if !needsSuccess || !g.state.canSucceed() {
-		return
-	}
-	text := "lockd: no success is recorded, because the context was done before the work ended; the job may run again"
-	if isLate {
-		text += ". To limit only the wait for the lock, use client.Wait instead of a deadline"
-	}
-	warn(text)
-}
-
-// isLastGuard reports whether the guard has a hold to itself. If guards share one, the last decides its outcome.
-func (g *guardState) isLastGuard() bool {
-	g.s.mu.Lock()
-	defer g.s.mu.Unlock()
-	return slices.ContainsFunc(g.holds, func(h *hold) bool { return h.guards == 1 })
-}
-
-// canSucceed reports whether the guard's release can be a success (rule 29).
-func (g *guardState) canSucceed() bool {
-	g.s.mu.Lock()
-	defer g.s.mu.Unlock()
-	return len(g.slots) > 0 || slices.ContainsFunc(g.needs, func(need strength) bool { return need.exclusive })
-}
-
-// isPlainRetry reports whether the guard follows a failure of its own run, without UntilSuccess. Its Release
-// then reports a success even if the context is done, and so lifts the run's kept hold.
-func (g *guardState) isPlainRetry() bool {
-	hasFailed := g.previousFailure != nil && g.previousFailure.RunID == g.run
-	hasCrashed := g.previous != nil && g.previous.RunID == g.run
-	return !g.untilSuccess && (hasFailed || hasCrashed)
+// Abandon is Release for work that has neither succeeded nor failed (rule 29). It records no failure, even with
+// UntilSuccess or KeepOnFailure.
+func (g *Guard) Abandon(ctx context.Context) error {
+	return g.release(ctx, report{kind: reportAbandoned})
 }
 
 // WithoutKeeping marks a cause for Guard.Fail, which then releases the lock in spite of KeepOnFailure. It is
@@ -112,7 +125,8 @@ type notKept struct{ error }
 
 func (e notKept) Unwrap() error { return e.error }
 
-// PreviousFailure returns the failure with which an earlier holder has released the lock, or nil.
+// PreviousFailure returns why an earlier holder's work may be incomplete, or nil: that holder has failed or crashed,
+// or its lock was broken. Previous tells a crash and a break from a failure.
 func (g *Guard) PreviousFailure() *api.PreviousFailure { return g.state.previousFailure }
 
 // failureText returns a text that the cluster accepts.

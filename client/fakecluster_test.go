@@ -122,6 +122,7 @@ func (f *fake) client(now func() time.Duration, change ...func(*Config)) *Client
 	cfg.Logger = slog.New(slog.DiscardHandler)
 	cfg.DialContext = f.dial
 	cfg.PlainHTTP = true
+	cfg.TTL = testTTL
 	for _, c := range change {
 		c(&cfg)
 	}
@@ -131,6 +132,9 @@ func (f *fake) client(now func() time.Duration, change ...func(*Config)) *Client
 	}
 	return newClient(cfg, nil, now)
 }
+
+// testTTL is the TTL that the times in these tests assume.
+const testTTL = 15 * time.Second
 
 // preferNode makes the client ask node n first.
 func (c *Client) preferNode(n int) *Client {

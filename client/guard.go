@@ -39,12 +39,13 @@ type guardState struct {
 	needs           []strength
 	previous        *api.Previous
 	previousFailure *api.PreviousFailure
-	untilSuccess    bool
-	keepsOnFailure  bool
 	ctx             context.Context
 	cancel          context.CancelCauseFunc
 
-	releaseBegun atomic.Bool
+	// isDelivered says that Lock has returned the guard.
+	isDelivered atomic.Bool
+	// firstRelease is what the first release has reported, or zero before it. session.mu guards it.
+	firstRelease reportKind
 	// released is closed when the release is over. Its error is then in err.
 	released chan struct{}
 	err      error
@@ -89,8 +90,6 @@ func (r *lockRequest) need(grant api.LockGrant) strength {
 // must not have ended.
 func (s *session) newGuard(ctx context.Context, r *lockRequest, granted acquired) *Guard {
 	g := &guardState{s: s, run: r.run, isKey: r.isKey, released: make(chan struct{})}
-	g.untilSuccess = r.attributes.UntilSuccess
-	g.keepsOnFailure = r.attributes.KeepOnFailure > 0
 	g.ctx, g.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 	for _, grant := range granted.locks {
 		h := s.hold(holdName{run: r.run, isKey: r.isKey, name: grant.Ref})
@@ -101,6 +100,7 @@ func (s *session) newGuard(ctx context.Context, r *lockRequest, granted acquired
 			s.noteUpgrade(h)
 		}
 		h.guards++
+		h.needsOutcome = h.needsOutcome || r.attributes.UntilSuccess || r.attributes.KeepOnFailure > 0
 		h.token = max(h.token, grant.Token)
 		g.holds, g.needs = append(g.holds, h), append(g.needs, r.need(grant))
 		if grant.Slot != nil {
@@ -232,83 +232,97 @@ func (g *Guard) Lease() time.Duration { return g.state.s.leaseLeft() + g.state.s
 // and an error that wraps ErrLost if it was not. Release a lost guard, too, when the work has
 // stopped: after a break, the next holder waits for that, for 10 s at most.
 //
-// If ctx is done first, Release returns its error, and the client continues to release the
-// lock in the background. Later calls wait for the same outcome.
+// Release claims no success (rule 29), so it is safe to defer. It records neither a success nor a failure. With
+// UntilSuccess or KeepOnFailure, it records a failure and logs a warning. Call Succeed when the work is done.
 //
-// Release reports a success (rule 29), unless the lock was lost or ctx is already done. A deferred
-// Release cannot see an error or a panic: where the outcome matters, use WithLock, or Fail and Abandon.
+// The first of Release, Succeed, Fail and Abandon decides. Later calls wait for the result of that release.
+//
+// If ctx is done first, Release returns its error. If the cluster has been out of reach for 15 s and the lease still
+// lasts, it returns ErrUnavailable. In both cases the client continues to release the lock in the background.
 func (g *Guard) Release(ctx context.Context) error {
-	isUnfinished := ctx.Err() != nil && !g.state.isPlainRetry()
-	if isUnfinished {
-		g.warnOfLostSuccess(ctx)
-	}
-	return g.release(ctx, api.Failed{Unfinished: isUnfinished})
+	return g.release(ctx, report{kind: reportUnclaimed})
 }
 
-func (g *Guard) release(ctx context.Context, failed api.Failed) error {
+func (g *Guard) release(ctx context.Context, r report) error {
 	g.cleanup.Stop()
 	defer runtime.KeepAlive(g)
-	if wasBegun := g.state.releaseBegun.Swap(true); !wasBegun {
-		if ctx.Done() == nil { // this call waits to the end, so it needs no goroutine
-			finish := g.state.beginRelease(ctx, failed)
+	s := g.state.s
+	if finish := g.state.beginRelease(context.WithoutCancel(ctx), r); finish != nil {
+		if ctx.Done() == nil && s.pace == s.ttl { // this call waits to the end, so it needs no goroutine
 			finish()
 		} else {
-			g.state.startRelease(context.WithoutCancel(ctx), failed)
+			go finish()
 		}
 	}
+	return g.state.awaitRelease(ctx)
+}
+
+// awaitRelease waits for the result of the release. During an outage it waits no longer than with a TTL of
+// session.pace, but for requestTimeout at least.
+func (g *guardState) awaitRelease(ctx context.Context) error {
 	select {
-	case <-g.state.released:
-		return g.state.err
+	case <-g.released:
+		return g.err
 	default:
 	}
-	select {
-	case <-g.state.released:
-		return g.state.err
-	case <-ctx.Done():
-		return fmt.Errorf("client: release %s: continues in the background: %w", g.state.names(), ended(ctx))
+	var check <-chan time.Time
+	if g.s.pace < g.s.ttl {
+		check = time.After(requestTimeout)
+	}
+	for {
+		select {
+		case <-g.released:
+			return g.err
+		case <-ctx.Done():
+			return fmt.Errorf("client: release %s: continues in the background: %w", g.names(), ended(ctx))
+		case <-check:
+			left := g.s.pacedLeft()
+			if left <= 0 {
+				return fmt.Errorf("client: release %s: continues in the background: %w", g.names(), ErrUnavailable)
+			}
+			check = time.After(left)
+		}
 	}
 }
 
-// startRelease releases the lock in the background. ctx must never be done.
-func (g *guardState) startRelease(ctx context.Context, failed api.Failed) {
-	finish := g.beginRelease(ctx, failed)
-	go finish()
-}
-
-// beginRelease cancels the guard. The caller must call finish, which releases the lock in the
-// cluster. ctx must never be done.
-func (g *guardState) beginRelease(ctx context.Context, failed api.Failed) (finish func()) {
+// beginRelease cancels the guard. The caller must call finish, which releases the lock in the cluster. finish is nil
+// if another release has begun, or if the client is closed: Close then reports the outcome. ctx must never be done.
+func (g *guardState) beginRelease(ctx context.Context, r report) (finish func()) {
 	s := g.s
 	s.isAlive()
 	s.mu.Lock()
-	g.err = context.Cause(g.ctx)
-	if g.err != nil {
-		failed.Unfinished = true // the loss has stopped the work
+	if g.firstRelease != 0 {
+		s.mu.Unlock()
+		return nil
 	}
+	g.firstRelease, g.err = r.kind, context.Cause(g.ctx)
+	isOpen := s.c.background.Add()
+	if !isOpen {
+		g.err = cmp.Or(g.err, error(ErrClosed))
+	}
+	failed, lacksClaim := g.outcome(r)
 	g.cancel(ErrReleased)
-	delete(s.guards, g)
-	s.jobHasEnded.Store(s.key.call != nil && s.isJob())
-	var unused []*hold
-	var stopped []*stoppingHold
-	for _, h := range g.holds {
-		h.guards--
-		h.failed = failed
-		unused = append(unused, s.takeUnused(h)...)
-		if lost := s.stopping[h]; lost != nil && h.guards == 0 {
-			stopped = append(stopped, lost)
-		}
+	unused, stopped := g.leaveHolds(failed)
+	if failed != unfinished {
+		s.unreported[g] = struct{}{}
 	}
 	s.mu.Unlock()
-	if isOpen := s.c.background.Add(); !isOpen {
-		g.err = cmp.Or(g.err, error(ErrClosed))
-		close(g.released) // Close releases everything
-		return func() {}
+	if lacksClaim {
+		defer s.c.config.Logger.Warn(logUnclaimed, "names", g.names(), "run", g.run)
+	}
+	if !isOpen {
+		close(g.released)
+		return nil
 	}
 	return func() {
 		defer s.c.background.Done()
 		defer close(g.released)
-		if err := s.release(ctx, unused); err != nil && g.err == nil {
+		err := s.release(ctx, unused)
+		if err != nil && g.err == nil {
 			g.err = fmt.Errorf("client: release %s: %w", g.names(), err)
+		}
+		if isCutShort := err != nil && s.ctx.Err() != nil; !isCutShort {
+			s.markReported(g)
 		}
 		for _, lost := range stopped {
 			s.letGo(lost)
@@ -317,6 +331,23 @@ func (g *guardState) beginRelease(ctx context.Context, failed api.Failed) (finis
 			s.c.retire(s.key)
 		}
 	}
+}
+
+// leaveHolds takes the guard out of its session and its holds. It returns the holds that the caller must release, and
+// the lost ones that it must let go of. The caller must hold session.mu.
+func (g *guardState) leaveHolds(failed api.Failed) (unused []*hold, stopped []*stoppingHold) {
+	s := g.s
+	delete(s.guards, g)
+	s.jobHasEnded.Store(s.key.call != nil && s.isJob())
+	for _, h := range g.holds {
+		h.guards--
+		h.failed = failed
+		unused = append(unused, s.takeUnused(h)...)
+		if lost := s.stopping[h]; lost != nil && h.guards == 0 {
+			stopped = append(stopped, lost)
+		}
+	}
+	return unused, stopped
 }
 
 // Downgrade weakens the lock to the given mode and scope. An empty value keeps the present

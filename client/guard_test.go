@@ -177,7 +177,7 @@ func TestCloseReleasesEverything(t *testing.T) {
 }
 
 func TestCloseWaitsAtMostForItsContextAndTheTTL(t *testing.T) {
-	for timeout, want := range map[time.Duration]time.Duration{time.Second: time.Second, time.Hour: DefaultTTL} {
+	for timeout, want := range map[time.Duration]time.Duration{time.Second: time.Second, time.Hour: testTTL} {
 		inBubble(t, func(t *testing.T, f *fake, c *Client, _ *bubbleClock) {
 			mustLock(t, c, "a")
 			f.react(func(*request) reaction { return reaction{cutBefore: true} })

@@ -56,6 +56,8 @@ type hold struct {
 	releasing bool
 	// failed is the outcome that the last guard has reported, or unfinished.
 	failed api.Failed
+	// needsOutcome says that a guard was granted with UntilSuccess or KeepOnFailure.
+	needsOutcome bool
 	// queued says that an abandoned request for the reference may still wait in the queue.
 	queued bool
 	// ownRun says that the run was made for the first acquire. No other session then holds the
@@ -221,7 +223,7 @@ func (s *session) cancelGuards(h *hold) {
 func (s *session) replace(h *hold) *hold {
 	next := *h
 	next.token, next.guards, next.presumedLost = 0, 0, false
-	next.failed = unfinished
+	next.failed, next.needsOutcome = unfinished, false
 	s.holds[h.name] = &next
 	return &next
 }

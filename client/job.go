@@ -22,7 +22,7 @@ func (s *session) renewEvery() time.Duration {
 	if s.isJob() {
 		return joblease.RenewEvery(s.ttl)
 	}
-	return s.ttl / 3
+	return s.pace / 3
 }
 
 // lifeLeft returns how long the session lasts without another keepalive. A job that has ended needs no time to

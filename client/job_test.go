@@ -23,7 +23,7 @@ func connectionsOfAJob(t *testing.T, offset time.Duration, losesDials bool) int 
 	isDown := func() bool { return time.Now().After(from) && time.Since(from) < jobOutage }
 	var made atomic.Int64
 	c := f.client(newBubbleClock().Now, func(cfg *Config) {
-		cfg.Margin = joblease.Margin(DefaultTTL, joblease.DefaultKillAfter(DefaultTTL))
+		cfg.Margin = joblease.Margin(testTTL, joblease.DefaultKillAfter(testTTL))
 		cfg.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
 			for losesDials && isDown() {
 				if err := sleep(ctx, time.Second); err != nil {
@@ -46,7 +46,7 @@ func connectionsOfAJob(t *testing.T, offset time.Duration, losesDials bool) int 
 		t.Fatal(err)
 	}
 	made.Store(0)
-	time.Sleep(offset + DefaultTTL)
+	time.Sleep(offset + testTTL)
 	if g.Err() != nil {
 		t.Errorf("outage after %v, lost dials %t: %v", offset, losesDials, g.Err())
 	}
@@ -87,7 +87,7 @@ func delayAfterOutage(t *testing.T, outage time.Duration, blockDial func(context
 	time.Sleep(outage)
 	isDown.Store(false)
 	before, mended := len(f.seen(keepalivePath)), time.Now()
-	time.Sleep(DefaultTTL)
+	time.Sleep(testTTL)
 	return f.seen(keepalivePath)[before].at.Sub(mended)
 }
 

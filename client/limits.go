@@ -6,7 +6,11 @@ import "time"
 const (
 	// DefaultTTL is the TTL of sessions unless Config.TTL or the TTL option sets
 	// another.
-	DefaultTTL = 15 * time.Second
+	DefaultTTL = time.Minute
+	// electionTTL takes its place in Campaign, where nobody leads until the lock of a dead leader has expired.
+	electionTTL = 15 * time.Second
+	// maxPace bounds session.pace, so that a longer TTL makes nothing slower but the expiry.
+	maxPace = 15 * time.Second
 	// minTTL and maxTTL are those of the server.
 	minTTL = time.Second
 	maxTTL = 24 * time.Hour
@@ -45,16 +49,15 @@ const (
 	// reportAhead is how long before its caller's deadline a waiting acquire learns that it is queued.
 	reportAhead = time.Second
 
-	// A session without locks stays open for its TTL, but for maxSessionIdle at most.
-	maxSessionIdle = time.Minute
 	// maxConnectedClients is how many clients of a process stay connected without locks when new ones come.
 	maxConnectedClients = 16
 
 	// campaignPause is waited before a candidate campaigns again.
 	campaignPause = 250 * time.Millisecond
-	// closeWait is how long Close waits for WithLock and Campaign, and closeGrace how long they keep their locks.
-	closeWait  = 2 * time.Second
-	closeGrace = time.Minute
+	// closeWait is how long Close waits for WithLock and Campaign.
+	closeWait = 2 * time.Second
+	// maxClosingReleases is how many releases a closed client sends at the same time in one session.
+	maxClosingReleases = 32
 	// observePoll is how often an observer reads without an event, because its node may be cut off.
 	observePoll = 3 * time.Second
 
@@ -85,7 +88,7 @@ const (
 	slowTime     = 100 * time.Millisecond
 	slowPause    = 400 * time.Millisecond
 	// aliveTime is how long after an answer a node is considered alive. It is longer than the
-	// pause between two keepalives with DefaultTTL.
+	// longest pause between two keepalives.
 	aliveTime = 6 * time.Second
 	// minAvoidance is how long a node that has failed is not asked while another one is
 	// well. It doubles with each failure in a row, up to maxAvoidance. It outlasts the first

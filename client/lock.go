@@ -85,6 +85,7 @@ func (c *Client) acquire(ctx context.Context, r *lockRequest) (*Guard, error) {
 	}
 	guard, err := c.acquireUntilDecided(limited, r)
 	if err == nil {
+		guard.state.isDelivered.Store(true)
 		return guard, nil
 	}
 	switch {
@@ -233,7 +234,9 @@ func (s *session) confirm(ctx context.Context, r *lockRequest, guard *Guard, may
 		return guard, nil
 	}
 	guard.cleanup.Stop()
-	guard.state.startRelease(context.WithoutCancel(ctx), unfinished)
+	if finish := guard.state.beginRelease(context.WithoutCancel(ctx), report{kind: reportAbandoned}); finish != nil {
+		go finish()
+	}
 	switch {
 	case !errors.Is(cause, ErrTaken):
 		return nil, errSessionOver

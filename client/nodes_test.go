@@ -157,7 +157,7 @@ func TestAClientLeavesOnlyItsOwnNodeAfterAGoodbye(t *testing.T) {
 func TestABusyClientTriesAnUnreachableLeaderLessAndLessOften(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
 		f := newFake(t)
-		c, _ := f.clientWithDelays(DefaultTTL, map[string]time.Duration{"n3:80": time.Hour})
+		c, _ := f.clientWithDelays(testTTL, map[string]time.Duration{"n3:80": time.Hour})
 		defer f.stop(c)
 		f.nameLeader(nodeURL(2))
 		stalls := 0

@@ -102,14 +102,14 @@ func Latest() Option { return func(r *lockRequest) { r.latest = true } }
 func MinHold(d time.Duration) Option { return func(r *lockRequest) { r.minHold = d } }
 
 // UntilSuccess applies MinHold only after a success, so that the next attempt runs after a failure, a cancellation
-// or a crash. The work may then run more than once. Guard.Abandon shows how to report its outcome.
+// or a crash. The work may then run more than once. WithLock and Guard.Succeed claim a success.
 //
 // It needs MinHold.
 func UntilSuccess() Option { return func(r *lockRequest) { r.attributes.UntilSuccess = true } }
 
 // TTL uses a session with that TTL in place of Config.TTL. All locks of a client with
 // the same TTL share one session.
-func TTL(d time.Duration) Option { return func(r *lockRequest) { r.ttl = d } }
+func TTL(d time.Duration) Option { return func(r *lockRequest) { r.ttl, r.hasTTL = d, true } }
 
 // Ref is one reference of LockAll. An empty Mode means exclusive, an empty Scope means
 // the reference alone.
@@ -146,6 +146,8 @@ type lockRequest struct {
 	wait        time.Duration
 	waitLimited bool
 	hasLimit    bool
+	// hasTTL says that the program has chosen ttl, for the client or for the call.
+	hasTTL bool
 	// overdue is that of queueing.
 	overdue time.Time
 	// ownRun says that the run was made for this call, so that no other session knows it.
@@ -153,7 +155,7 @@ type lockRequest struct {
 }
 
 func (c *Client) newRequest(opts []Option) *lockRequest {
-	r := &lockRequest{ttl: c.config.TTL}
+	r := &lockRequest{ttl: cmp.Or(c.config.TTL, DefaultTTL), hasTTL: c.config.TTL != 0}
 	for _, option := range opts {
 		if option != nil {
 			option(r)

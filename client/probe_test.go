@@ -29,7 +29,7 @@ func TestAKeepaliveDoesNotTakeTurnsBetweenTwoNodesThatHang(t *testing.T) {
 			}
 			return re
 		})
-		time.Sleep(DefaultTTL - time.Second)
+		time.Sleep(testTTL - time.Second)
 		if got := f.keepaliveNodes(); g.Err() != nil || !slices.Equal(got, []int{0, 1, 2}) {
 			t.Errorf("the keepalive went to %v, and the guard has the error %v", got, g.Err())
 		}
@@ -40,7 +40,7 @@ func TestAKeepaliveDoesNotTakeTurnsBetweenTwoNodesThatHang(t *testing.T) {
 func TestAfterAnElectionAKeepaliveSkipsANodeThatStillKnowsNoLeader(t *testing.T) {
 	inBubble(t, func(t *testing.T, f *fake, c *Client, _ *bubbleClock) {
 		g := mustLock(t, c, "a")
-		elected := time.Now().Add(DefaultTTL/3 + firstTimeout + time.Second)
+		elected := time.Now().Add(testTTL/3 + firstTimeout + time.Second)
 		f.react(func(r *request) (re reaction) {
 			if r.node != 1 && r.at.After(elected) {
 				return re
@@ -51,7 +51,7 @@ func TestAfterAnElectionAKeepaliveSkipsANodeThatStillKnowsNoLeader(t *testing.T)
 			re.header = map[string]string{api.HeaderLeader: ""}
 			return re
 		})
-		time.Sleep(DefaultTTL - time.Second)
+		time.Sleep(testTTL - time.Second)
 		if got := f.keepaliveNodes(); g.Err() != nil || slices.Contains(got, 1) {
 			t.Errorf("the keepalive went to %v, and the guard has the error %v", got, g.Err())
 		}
@@ -97,8 +97,8 @@ func TestAHolderMakesOneConnectionToBusyNodes(t *testing.T) {
 		ttl  time.Duration
 		fail func(*fake)
 	}{
-		{"crash", DefaultTTL, (*fake).crash},
-		{"silence", DefaultTTL, (*fake).silence},
+		{"crash", testTTL, (*fake).crash},
+		{"silence", testTTL, (*fake).silence},
 		{"crash with a long TTL", time.Minute, (*fake).crash},
 	} {
 		testenv.Bubble(t, func(t *testing.T) {
@@ -140,7 +140,7 @@ func TestAHolderWaitsLongerForAHandshakeThanForAConnection(t *testing.T) {
 				}
 			}).preferNode(0)
 			defer f.stop(c)
-			failedAt, handshake := time.Now().Add(DefaultTTL/3+firstTimeout), make(chan struct{})
+			failedAt, handshake := time.Now().Add(testTTL/3+firstTimeout), make(chan struct{})
 			defer time.AfterFunc(time.Until(failedAt)+row.handshake, func() { close(handshake) }).Stop()
 			f.react(func(r *request) (re reaction) {
 				re.header = map[string]string{api.HeaderLeader: nodeURL(row.leader)}
@@ -155,7 +155,7 @@ func TestAHolderWaitsLongerForAHandshakeThanForAConnection(t *testing.T) {
 				return re
 			})
 			g := mustLock(t, c, "a")
-			time.Sleep(DefaultTTL - time.Second)
+			time.Sleep(testTTL - time.Second)
 			next := f.seen(keepalivePath)[1]
 			if after := next.at.Sub(failedAt); next.node != row.node || after < row.earliest || after >= row.timeout {
 				t.Errorf("%s: node %d got the keepalive after %v; the guard: %v", row.name, next.node, after, g.Err())
@@ -179,7 +179,7 @@ func TestAWaiterMakesOneConnectionToBusyNodes(t *testing.T) {
 }
 
 func TestAPatientKeepaliveReachesTheThirdNodeInTime(t *testing.T) {
-	for _, ttl := range []time.Duration{2 * time.Second, 5 * time.Second, 8 * time.Second, DefaultTTL, time.Minute} {
+	for _, ttl := range []time.Duration{2 * time.Second, 5 * time.Second, 8 * time.Second, testTTL, time.Minute} {
 		testenv.Bubble(t, func(t *testing.T) {
 			f := newFake(t)
 			c, _ := f.clientWithDelays(ttl, map[string]time.Duration{"n2:80": time.Hour})
@@ -196,19 +196,19 @@ func TestAPatientKeepaliveReachesTheThirdNodeInTime(t *testing.T) {
 // leastLease watches a lock for its TTL, and returns the least that was left of its lease.
 func leastLease(g *Guard) time.Duration {
 	least := g.Left()
-	for end := time.Now().Add(DefaultTTL); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(testTTL); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
 		least = min(least, g.Left())
 	}
 	return least
 }
 
 // usualLease is the least lease of a holder whose keepalives take no time.
-const usualLease = DefaultTTL - DefaultTTL/10 - DefaultTTL/3
+const usualLease = testTTL - testTTL/10 - testTTL/3
 
 func TestAKeepaliveTakesAnOpenConnectionRatherThanWaitForANewOne(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
 		f := newFake(t)
-		c, _ := f.clientWithDelays(DefaultTTL, map[string]time.Duration{"n2:80": time.Hour})
+		c, _ := f.clientWithDelays(testTTL, map[string]time.Duration{"n2:80": time.Hour})
 		defer f.stop(c)
 		f.nameLeader(nodeURL(2))
 		g := mustLock(t, c, "a")

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"lockd/api"
@@ -57,7 +58,7 @@ func (c *Client) ResourceList(ctx context.Context, ref string, where []string, o
 // acquireInSession gives a call a session of its own if it asks for one, or has Where. The client does not know which
 // names an abandoned selector may have got, and so could not release them in a shared session.
 func (c *Client) acquireInSession(ctx context.Context, r *lockRequest, wait time.Duration) (*Guard, error) {
-	key := sessionKey{ttl: r.ttl}
+	key := sessionKey{ttl: c.sessionTTL(r)}
 	if r.where != nil || r.ownSession {
 		key.call = new(byte)
 	}
@@ -66,6 +67,24 @@ func (c *Client) acquireInSession(ctx context.Context, r *lockRequest, wait time
 		c.retire(key)
 	}
 	return guard, err
+}
+
+// sessionTTL returns the TTL of the session for r. Lock and Campaign have different defaults. A call that locks a name
+// of its run again stays with the default of that hold, because another session would take the hold from its guard.
+func (c *Client) sessionTTL(r *lockRequest) time.Duration {
+	if r.hasTTL || r.ownRun {
+		return r.ttl
+	}
+	for _, s := range c.openSessions() {
+		isDefault := s.key == sessionKey{ttl: DefaultTTL} || s.key == sessionKey{ttl: electionTTL}
+		s.mu.Lock()
+		isHeld := slices.ContainsFunc(r.holdNames(), func(n holdName) bool { return s.holds[n] != nil })
+		s.mu.Unlock()
+		if isDefault && isHeld {
+			return s.key.ttl
+		}
+	}
+	return r.ttl
 }
 
 // retire closes the session of one call in the background. Until that is done, Close closes it, too.

@@ -56,7 +56,7 @@ func (r *call) isCommand() bool { return r.Method != http.MethodGet && !r.Urgent
 // refusal that another attempt would not change. It ends early when ctx is done, when
 // the client is closed, and when r must not be repeated but may have been applied.
 func (c *Client) do(ctx context.Context, r *call) (response *wire.Response, err error) {
-	if c.ctx.Err() != nil {
+	if c.ctx.Err() != nil && !isAfterClose(ctx) {
 		return nil, ErrClosed
 	}
 	// A node would close the stream, and all requests on it would fail.

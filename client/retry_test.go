@@ -124,7 +124,7 @@ func TestATransferIsRepeatedOnlyIfItNamesTheNode(t *testing.T) {
 
 func TestACommandWithSeqIsRepeated(t *testing.T) {
 	inBubble(t, func(t *testing.T, f *fake, c *Client, _ *bubbleClock) {
-		s, err := c.SessionOpen(t.Context(), api.SessionOpen{TTL: api.Duration(DefaultTTL)})
+		s, err := c.SessionOpen(t.Context(), api.SessionOpen{TTL: api.Duration(testTTL)})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -39,8 +39,11 @@ type session struct {
 	id          string
 	key         sessionKey
 	ttl, margin time.Duration
-	seqs        seqs
-	window      window
+	// pace is what all times derive from, except the length of the lease: the TTL, but maxPace at most. For lockctl,
+	// it is the TTL.
+	pace   time.Duration
+	seqs   seqs
+	window window
 	// opening is what the acquires send to open a session that is only reserved. It is nil once the session is
 	// known to be open.
 	opening atomic.Pointer[api.SessionOpen]
@@ -69,6 +72,8 @@ type session struct {
 	pending         map[*pendingAcquire]struct{}
 	blocks          map[holdName]acquireBlock
 	stopping        map[*hold]*stoppingHold
+	// unreported contains the released guards whose success or failure the cluster has not confirmed yet.
+	unreported map[*guardState]struct{}
 }
 
 // session returns the open session with that key, or opens one. With reserve, the first acquire may have to do
@@ -137,14 +142,18 @@ func (c *Client) openSession(ctx context.Context, ttl time.Duration, reserve boo
 		reconcileDue: make(chan struct{}, 1), window: make(window, windowSize),
 		guards: make(map[*guardState]struct{}), holds: make(map[holdName]*hold),
 		pending: make(map[*pendingAcquire]struct{}), blocks: make(map[holdName]acquireBlock),
-		stopping: make(map[*hold]*stoppingHold),
+		stopping: make(map[*hold]*stoppingHold), unreported: make(map[*guardState]struct{}),
 	}
-	s.margin = c.config.margin(s.ttl)
+	s.margin, s.pace = c.config.margin(s.ttl), min(s.ttl, maxPace)
+	parent := context.Background()
+	if joblease.IsMarked(ctx) {
+		parent, s.pace = joblease.Mark(parent), s.ttl
+	}
 	if opened.Reserved {
 		open.Reserve = false
 		s.opening.Store(&open)
 		r.sent = c.now() // its TTL begins later
-	} else if c.now()-r.sent >= s.ttl/3 {
+	} else if c.now()-r.sent >= s.pace/3 {
 		r = s.newKeepalive()
 		if _, err := fetch[api.SessionKept](ctx, c, r); err != nil {
 			return nil, err
@@ -152,10 +161,6 @@ func (c *Client) openSession(ctx context.Context, ttl time.Duration, reserve boo
 	}
 	s.lastUsed, s.lastAwake = c.now(), c.now()
 	s.renewLease(r.sent)
-	parent := context.Background()
-	if joblease.IsMarked(ctx) {
-		parent = joblease.Mark(parent)
-	}
 	s.ctx, s.cancel = context.WithCancelCause(parent)
 	return s, nil
 }
@@ -163,15 +168,18 @@ func (c *Client) openSession(ctx context.Context, ttl time.Duration, reserve boo
 // newKeepalive returns a keepalive whose attempts and pauses are short enough for the TTL.
 func (s *session) newKeepalive() *call {
 	r := newKeepalive(s.id)
-	r.timeout, r.maxPause = min(max(s.ttl/4, minKeepaliveTimeout), requestTimeout), s.ttl/10
+	r.timeout, r.maxPause = min(max(s.pace/4, minKeepaliveTimeout), requestTimeout), s.pace/10
 	return r
 }
 
 // command sends a command that the cluster applies exactly once, and waits until it is
 // decided. body returns the request with the given seq.
 func command[T any](ctx context.Context, s *session, path string, q queueing, body func(api.Once) any) (*T, error) {
-	ctx, stop := merge(ctx, s.ctx)
-	defer stop()
+	if !isAfterClose(ctx) {
+		var stop func()
+		ctx, stop = merge(ctx, s.ctx)
+		defer stop()
+	}
 	leave, err := s.window.enter(ctx)
 	if err != nil {
 		return nil, err
@@ -221,7 +229,7 @@ func (s *session) keepaliveLoop() {
 	for failures := 0; ; {
 		pause := s.untilKeepalive()
 		if failures > 0 {
-			pause = min(backoff(failures), s.ttl/10)
+			pause = min(backoff(failures), s.pace/10)
 		}
 		if sleep(s.ctx, pause) != nil {
 			return
@@ -229,7 +237,7 @@ func (s *session) keepaliveLoop() {
 		r, mayBeReserved := s.newKeepalive(), s.opening.Load() != nil
 		r.lastProbe = time.Now().Add(s.leaseLeft() - lastProbeAhead)
 		if !s.isJob() {
-			r.leaseLeft = s.leaseLeft
+			r.leaseLeft = s.timeToRenew
 			r.bePatient()
 		}
 		kept, err := fetch[api.SessionKept](s.ctx, s.c, r)
@@ -275,6 +283,20 @@ func (s *session) leaseLeft() time.Duration {
 	return s.leaseEnd - s.c.now()
 }
 
+// pacedLeft returns what leaseLeft would return if the TTL were s.pace.
+func (s *session) pacedLeft() time.Duration {
+	return s.leaseLeft() + s.margin - (s.ttl - s.pace) - s.c.config.margin(s.pace)
+}
+
+// timeToRenew returns the time that a keepalive plans with. It hurries as if the TTL were s.pace. If that has not
+// helped, it takes the rest of the lease, because haste only adds to the load of slow nodes.
+func (s *session) timeToRenew() time.Duration {
+	if left := s.pacedLeft(); left > 0 {
+		return left
+	}
+	return s.leaseLeft()
+}
+
 // expiryLoop ends the session when its lease is over, or when it is idle. Its ticks are a large part of what an idle
 // holder costs, so they allocate nothing.
 func (s *session) expiryLoop() {
@@ -291,7 +313,7 @@ func (s *session) expiryLoop() {
 		}
 		timer.Reset(min(left, s.tick()))
 		if s.c.learner == nil { // otherwise the keepalives are what keeps the addresses up to date
-			s.closeIfIdle(min(s.ttl, maxSessionIdle))
+			s.closeIfIdle(s.pace)
 		}
 	}
 }
@@ -345,11 +367,17 @@ func (s *session) end(cause error) {
 	}
 }
 
-// close closes the session in the cluster, which releases all its locks. It gives up
-// when the session must have expired, unless a node is still working on the command.
+// close closes the session in the cluster, which releases all its locks. It gives up after s.pace, unless a node is
+// still working on the command.
+//
+// Closing records no outcome, so close first reports those that the cluster lacks. If that fails, it leaves the session
+// to expire, which keeps a lock with KeepOnFailure.
 func (s *session) close(ctx context.Context) error {
-	ctx, cancel := patience.WithTimeout(ctx, s.ttl, requestTimeout, s.ttl+wire.CommandTimeout)
+	ctx, cancel := patience.WithTimeout(ctx, s.pace, requestTimeout, s.pace+wire.CommandTimeout)
 	defer cancel()
+	if err := s.reportOutcomes(ctx); err != nil {
+		return err
+	}
 	_, err := s.c.doAfterClose(ctx, &call{
 		Request: wire.Request{Method: http.MethodDelete, Path: sessionPath(s.id)}, repeatable: true,
 	})

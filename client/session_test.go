@@ -24,10 +24,10 @@ func TestAGuardEndsBeforeTheLeaseEndsInTheCluster(t *testing.T) {
 		}
 		f.react(func(*request) reaction { return reaction{cutBefore: true} })
 		<-g.Context().Done()
-		if got, want := time.Since(last), DefaultTTL-DefaultTTL/10; got != want {
+		if got, want := time.Since(last), testTTL-testTTL/10; got != want {
 			t.Errorf("ended %v after the last acknowledged keepalive was sent, want %v", got, want)
 		}
-		if got, want := g.Lease(), DefaultTTL/10; got != want {
+		if got, want := g.Lease(), testTTL/10; got != want {
 			t.Errorf("the lease lasts %v longer, want %v", got, want)
 		}
 		if err := context.Cause(g.Context()); !errors.Is(err, ErrLeaseExpired) || !errors.Is(err, ErrLost) {
@@ -55,7 +55,7 @@ func TestTheFirstLeaseCountsFromBeforeTheSessionIsOpened(t *testing.T) {
 		})
 		g := mustLock(t, c, "a")
 		<-g.Context().Done()
-		if got, want := time.Since(f.seen("/v1/sessions")[0].at), DefaultTTL-DefaultTTL/10; got != want {
+		if got, want := time.Since(f.seen("/v1/sessions")[0].at), testTTL-testTTL/10; got != want {
 			t.Errorf("ended %v after the session was asked for, want %v", got, want)
 		}
 		_ = g.Release(t.Context())
@@ -71,8 +71,8 @@ func TestALeaseCountsFromBeforeTheKeepaliveIsSent(t *testing.T) {
 			time.AfterFunc(slow, func() { close(late) })
 			return reaction{hang: late}
 		})
-		time.Sleep(DefaultTTL/3 + slow + time.Millisecond)
-		if got, want := g.Left(), DefaultTTL-DefaultTTL/10-slow-time.Millisecond; got != want {
+		time.Sleep(testTTL/3 + slow + time.Millisecond)
+		if got, want := g.Left(), testTTL-testTTL/10-slow-time.Millisecond; got != want {
 			t.Errorf("%v left after an answer that took %v, want %v", got, slow, want)
 		}
 		f.react(nil)
@@ -87,7 +87,7 @@ func TestKeepalivesKeepALockForHours(t *testing.T) {
 		if err := g.Err(); err != nil {
 			t.Error(err)
 		}
-		if n, want := len(f.seen(keepalivePath)), int(time.Hour/(DefaultTTL/3)); n < want-1 || n > want+1 {
+		if n, want := len(f.seen(keepalivePath)), int(time.Hour/(testTTL/3)); n < want-1 || n > want+1 {
 			t.Errorf("%d keepalives in an hour, want %d", n, want)
 		}
 		mustRelease(t, g)
@@ -125,8 +125,8 @@ func TestAnAnswerFromBeforeASuspendDoesNotRenewTheLease(t *testing.T) {
 			}
 			return reaction{cutBefore: true}
 		})
-		time.Sleep(DefaultTTL/3 + time.Second)
-		clk.jump.Add(int64(DefaultTTL))
+		time.Sleep(testTTL/3 + time.Second)
+		clk.jump.Add(int64(testTTL))
 		close(answer)
 		synctest.Wait()
 		if g.Err() == nil {
@@ -162,7 +162,7 @@ func TestAllGuardsEndWhenTheClusterEndsTheSession(t *testing.T) {
 		delete(f.sessions, "s1")
 		clear(f.held)
 		f.mu.Unlock()
-		time.Sleep(DefaultTTL / 3)
+		time.Sleep(testTTL / 3)
 		synctest.Wait()
 		for _, g := range []*Guard{a, b} {
 			if err := g.Release(t.Context()); !errors.Is(err, ErrSessionEnded) {
@@ -187,7 +187,7 @@ func TestABreakEndsOnlyTheGuardOfItsLock(t *testing.T) {
 		f.free("a")
 		// The first audit fails and is repeated.
 		f.react(firstTime(runPath(a.Run()), reaction{problem: api.CodeForbidden}))
-		time.Sleep(2 * DefaultTTL / 3)
+		time.Sleep(2 * testTTL / 3)
 		synctest.Wait()
 		if err := a.Err(); !errors.Is(err, ErrTaken) {
 			t.Errorf("a: %v, want ErrTaken", err)
@@ -288,11 +288,11 @@ func TestALossSaysWhetherThisProcessWasTooLate(t *testing.T) {
 	for _, paused := range []bool{false, true} {
 		inBubble(t, func(t *testing.T, f *fake, c *Client, clk *bubbleClock) {
 			g := mustLock(t, c, "a")
-			clk.jump.Add(int64(DefaultTTL / 2)) // the lease outlasts this pause
+			clk.jump.Add(int64(testTTL / 2)) // the lease outlasts this pause
 			time.Sleep(time.Minute)
 			f.react(neverAnswer)
 			if paused {
-				clk.jump.Add(int64(DefaultTTL))
+				clk.jump.Add(int64(testTTL))
 			}
 			<-g.Context().Done()
 			err := g.Err()
@@ -326,7 +326,7 @@ func TestABlockedLoggerDelaysNoKeepalive(t *testing.T) {
 func TestAnIdleSessionIsClosedAndTheNextLockOpensAnother(t *testing.T) {
 	inBubble(t, func(t *testing.T, f *fake, c *Client, _ *bubbleClock) {
 		mustRelease(t, mustLock(t, c, "a"))
-		time.Sleep(DefaultTTL + time.Second)
+		time.Sleep(testTTL + time.Second)
 		sent := len(f.seen(""))
 		time.Sleep(time.Hour)
 		if closes, later := len(f.seen("/v1/sessions/s1")), len(f.seen(""))-sent; closes != 1 || later != 0 {

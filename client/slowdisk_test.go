@@ -114,7 +114,7 @@ func TestAGuardOutlastsAStallOfAllDisks(t *testing.T) {
 			mustRelease(t, kept)
 			last := began
 			for _, r := range f.seen("/v1/sessions/s1/keepalive") {
-				if gap := r.at.Sub(last); gap > DefaultTTL/3 {
+				if gap := r.at.Sub(last); gap > testTTL/3 {
 					t.Errorf("refusals after %v: a keepalive came after %v", refusedAfter, gap)
 				}
 				last = r.at

@@ -147,7 +147,7 @@ func TestTheManualsMirrorCanBeFetched(t *testing.T) {
 		`+fetch+`go run .
 		GOPROXY=$GOPROXY,$usual_proxy go doc "$2" # it also looks up modules that no build needs`,
 		server, "git.example.com/team/lockd.git/client")
-	want(t, out, `(?s)bin/lockctl\n.*15s\n.*return c.WithLock`)
+	want(t, out, `(?s)bin/lockctl\n.*1m0s\n.*return c.WithLock`)
 }
 
 // The .rpm is built from the same list of files as the .deb.

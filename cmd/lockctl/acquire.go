@@ -18,6 +18,7 @@ import (
 	"lockd/cmd/lockctl/internal/lockenv"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
+	"lockd/internal/joblease"
 )
 
 // acquirers is a set of the commands that acquire locks.
@@ -52,7 +53,7 @@ func acquireFlags() []acquireFlag {
 			Usage: "hold it as run `ID`, which must be different in each execution of your script"}},
 		{inKey | inLock, &cli.StringFlag{Name: "session",
 			Usage: "hold it as long as session `ID` lives (\"lockctl session open\")"}},
-		{inRun, &cli.DurationFlag{Name: "ttl", Value: client.DefaultTTL,
+		{inRun, &cli.DurationFlag{Name: "ttl", Value: joblease.DefaultTTL,
 			Usage: "let the cluster give the lock away `DURATION` after it last heard from lockctl"}},
 		{inKey | inLock, &cli.DurationFlag{Name: "ttl",
 			Usage: "open a session for it, which ends `DURATION` after the last keepalive"}},

@@ -8,9 +8,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"lockd/api"
-	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
+	"lockd/internal/joblease"
 )
 
 func (a *app) sessionOpen() *cli.Command {
@@ -20,7 +20,8 @@ func (a *app) sessionOpen() *cli.Command {
 
   lockctl session open --ttl 5m -o json | jq -r .id`,
 		Flags: []cli.Flag{
-			&cli.DurationFlag{Name: "ttl", Value: client.DefaultTTL, Usage: "end it `DURATION` after the last keepalive"},
+			&cli.DurationFlag{Name: "ttl", Value: joblease.DefaultTTL,
+				Usage: "end it `DURATION` after the last keepalive"},
 			&cli.DurationFlag{Name: "lock-delay",
 				Usage: "if it expires or a lock is broken, block its locks for `DURATION`"},
 			&cli.StringFlag{Name: "client-name", Usage: "`NAME` of your program, for people who ask who holds its locks"},

@@ -5,6 +5,9 @@ import (
 	"time"
 )
 
+// DefaultTTL is the default of lockctl's --ttl.
+const DefaultTTL = 15 * time.Second
+
 const (
 	// minKillMargin is how long before the end of the lease KILL is sent, at least.
 	minKillMargin = 200 * time.Millisecond

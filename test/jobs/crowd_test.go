@@ -111,7 +111,8 @@ func BenchmarkRunningJobs(b *testing.B) {
 // take the processors of a small machine from the nodes.
 func holdAsJobs(b *testing.B, c *real.Cluster, count int) (guards []*client.Guard) {
 	config := client.Config{Credentials: c.AddUser("ci", "lock jobs"), Addrs: client.SplitAddrs(c.URLs())}
-	config.Margin = joblease.Margin(client.DefaultTTL, joblease.DefaultKillAfter(client.DefaultTTL))
+	config.TTL = joblease.DefaultTTL
+	config.Margin = joblease.Margin(joblease.DefaultTTL, joblease.DefaultKillAfter(joblease.DefaultTTL))
 	for i := range count {
 		own, err := client.New(config)
 		if err != nil {

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"lockd/client"
+	"lockd/internal/joblease"
 	"lockd/test/real"
 )
 
@@ -30,7 +31,7 @@ var (
 )
 
 // The short form shares its machine with other tests.
-var fleetTTL = real.ByLength(client.DefaultTTL, 30*time.Second)
+var fleetTTL = real.ByLength(joblease.DefaultTTL, 30*time.Second)
 
 // A fleet is many Go clients of one user, four on each address, and nodes with TLS.
 type fleet struct {
@@ -145,7 +146,7 @@ func testFleet(t *testing.T, fail func(*real.Node)) {
 
 	leader := f.cluster.Leader()
 	fail(leader)
-	real.Pause(t.Context(), real.ByLength(client.DefaultTTL, 5*time.Second))
+	real.Pause(t.Context(), real.ByLength(joblease.DefaultTTL, 5*time.Second))
 	if leader.Running() {
 		leader.Kill()
 	}
@@ -198,7 +199,7 @@ func TestBeyondTheLimitNewcomersWaitAndHoldersKeepTheirLocks(t *testing.T) {
 	if real.Long() {
 		f.wantNoLoss(guards, jobs)
 		f.cluster.Leader().Kill()
-		real.Pause(ctx, 2*client.DefaultTTL)
+		real.Pause(ctx, 2*joblease.DefaultTTL)
 	}
 	cancel()
 	newcomers.Wait()

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"lockd/client"
+	"lockd/internal/joblease"
 	"lockd/test/real"
 )
 
@@ -49,7 +49,7 @@ func testNginx(t *testing.T, page string) {
 	routes[follower].LosePackets(true)
 	routes[follower].Drop()
 	follower.Kill()
-	b.readFor(client.DefaultTTL, "/v1/locks/job0")
+	b.readFor(joblease.DefaultTTL, "/v1/locks/job0")
 	for ref, finish := range jobs {
 		if err := finish(); err != nil {
 			t.Errorf("lockctl run %s: %v\n%s", ref, err, b.read(ref+".log"))

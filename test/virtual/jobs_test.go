@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	defaultTTL = client.DefaultTTL
+	defaultTTL = joblease.DefaultTTL
 	// longTTL is that of the manual's recipes.
 	longTTL = 2 * time.Minute
 	// tolerableSync is the slowest fsync with which a default job is promised to outlast the loss of the leader.

@@ -16,7 +16,7 @@ func TestTheNextLeaderStartsWhenTheLeaderOfAClosedClientHasStopped(t *testing.T)
 		"at once":        {0, 0, 0},
 		"after a second": {time.Second, time.Second, time.Second},
 		"after its TTL":  {40 * time.Second, 2 * time.Second, 40 * time.Second},
-		"too late":       {90 * time.Second, 2 * time.Second, time.Minute},
+		"after minutes":  {3 * time.Minute, 2 * time.Second, 3 * time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
 			testenv.Bubble(t, func(t *testing.T) {
@@ -90,7 +90,7 @@ func TestCloseReturnsWhenNestedBlocksHaveReleasedTheirLocks(t *testing.T) {
 // The program may exit when one block returns, although another one is still stopping.
 func TestABlockOfAClosedClientReleasesItsLockWhileAnotherStillWorks(t *testing.T) {
 	for result, want := range map[error]string{
-		nil: "succeeded false, failures 0", errWork: "succeeded false, failures 0, kept: disk full",
+		nil: keptUnclaimed, errWork: "succeeded false, failures 0, kept: disk full",
 	} {
 		testenv.Bubble(t, func(t *testing.T) {
 			w := newWorld(t)
@@ -118,6 +118,36 @@ func TestABlockOfAClosedClientReleasesItsLockWhileAnotherStillWorks(t *testing.T
 			if len(w.read("b").Holders) != 1 {
 				t.Error("the block that still works has lost its lock")
 			}
+		})
+	}
+}
+
+func TestAClosedClientLeavesTheQueuesWhileABlockStillWorks(t *testing.T) {
+	for name, options := range map[string][]client.Option{
+		"its own run": nil, "a named run": {client.WithRun("job")}, "another session": {client.TTL(time.Minute)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			testenv.Bubble(t, func(t *testing.T) {
+				w := newWorld(t)
+				defer w.close()
+				own, _ := w.client("A")
+				other, _ := w.client("B")
+				_, err := other.Lock(t.Context(), "b")
+				check(t, err)
+				var waiting sync.WaitGroup
+				defer waiting.Wait()
+				_ = own.WithLock(t.Context(), "a", func(context.Context, *client.Guard) error {
+					waiting.Go(func() { _, _ = own.Lock(t.Context(), "b", options...) })
+					settle()
+					check(t, own.Close(t.Context()))
+					settle()
+					holders, waiters := w.read("a").Holders, w.read("b").Waiters
+					if len(holders) != 1 || len(waiters) > 0 {
+						t.Errorf("a is held by %v, and %v wait for b", holders, waiters)
+					}
+					return nil
+				})
+			})
 		})
 	}
 }

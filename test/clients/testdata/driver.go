@@ -155,7 +155,7 @@ func numbered(name string, number int) string {
 	return strings.ReplaceAll(name, "#", strconv.Itoa(number))
 }
 
-func (s step) take(ctx context.Context, c *client.Client, number int) (*client.Guard, error) {
+func (s step) options() []client.Option {
 	o := s.Options
 	options := []client.Option{client.Reason(o.Reason), client.WithRun(o.Run), client.MinHold(seconds(o.MinHold))}
 	if o.Shared {
@@ -191,6 +191,11 @@ func (s step) take(ctx context.Context, c *client.Client, number int) (*client.G
 	if o.Any != nil {
 		options = append(options, client.Any(*o.Any))
 	}
+	return options
+}
+
+func (s step) take(ctx context.Context, c *client.Client, number int) (*client.Guard, error) {
+	options := s.options()
 	if s.Key {
 		return c.AcquireKey(ctx, numbered(s.Names[0], number), options...)
 	}
@@ -247,7 +252,7 @@ func (c *console) run(ctx context.Context) {
 
 func (c *console) do(ctx context.Context, s step) (string, error) {
 	switch s.Do {
-	case "check", "refs", "labels", "enter", "release", "abandon", "previous":
+	case "check", "refs", "labels", "enter", "release", "succeed", "abandon", "previous":
 		guard, _ := c.guards.Load(s.Lock)
 		return useGuard(ctx, guard.(*client.Guard), s.Do)
 	case "join":
@@ -305,18 +310,19 @@ func (c *console) do(ctx context.Context, s step) (string, error) {
 }
 
 func (s step) work(ctx context.Context, c *client.Client) error {
-	guard, err := s.take(ctx, c, 0)
-	if err != nil {
-		return err
-	}
-	defer guard.Abandon(ctx)
-	if s.End == "trap" {
-		cancelled, cancel := context.WithCancel(ctx)
-		cancel()
-		_ = guard.Release(cancelled) // Abandon waits for it
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	result := map[string]error{"cancel": context.Canceled, "timeout": context.DeadlineExceeded}[s.End]
+	err := c.WithLock(ctx, s.Names[0], func(context.Context, *client.Guard) error {
+		if s.End == "trap" {
+			cancel()
+		}
+		return result
+	}, s.options()...)
+	if err == result {
 		return nil
 	}
-	return guard.Fail(ctx, map[string]error{"cancel": context.Canceled, "timeout": context.DeadlineExceeded}[s.End])
+	return err
 }
 
 func (c *console) lock(ctx context.Context, own *client.Client, s step, number int) (string, error) {
@@ -343,6 +349,8 @@ func (c *console) join() string {
 
 func useGuard(ctx context.Context, guard *client.Guard, do string) (string, error) {
 	switch do {
+	case "succeed":
+		return "released", guard.Succeed(ctx)
 	case "abandon":
 		return "released", guard.Abandon(ctx)
 	case "previous":
