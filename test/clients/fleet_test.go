@@ -92,7 +92,7 @@ func TestANewcomerLearnsOfTheLimitAndHoldersKeepTheirLocks(t *testing.T) {
 		for i := range 3 * connections {
 			c := newGoClient(x.T, client.Config{
 				Addrs: []string{x.Nodes[i%3].URL}, Credentials: real.Credentials(),
-				Logger: slog.New(slog.DiscardHandler),
+				TTL: measuredTTL, Logger: slog.New(slog.DiscardHandler),
 			})
 			go func() { _, _ = c.Lock(x.Context(), fmt.Sprint("others/", i)) }() // about half of them must wait
 			x.idle(20 * time.Millisecond)

@@ -149,7 +149,7 @@ func (u *upgraded) urgent(n *real.Node) string {
 
 // load takes one lock from several goroutines, and holds another all the time, until stop is called.
 func (u *upgraded) load() (stop func()) {
-	sdk, err := client.New(client.Config{Addrs: client.SplitAddrs(u.URLs())})
+	sdk, err := client.New(client.Config{Addrs: client.SplitAddrs(u.URLs()), TTL: 15 * time.Second})
 	if err != nil {
 		u.t.Fatal(err)
 	}
