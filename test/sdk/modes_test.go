@@ -8,7 +8,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"lockd/api"
 	"lockd/client"
@@ -151,7 +150,7 @@ func TestALockThatIsOvertakenBeforeItsAnswerAsksAgain(t *testing.T) {
 	grant := delayNext("/v1/locks/acquire", true)
 	slow := lockLater(t, c, "overtaken")
 	<-grant.reached
-	fast := lockLater(t, c, "overtaken", client.TTL(time.Minute))()
+	fast := lockLater(t, c, "overtaken", client.TTL(2*client.DefaultTTL))()
 	grant.resume()
 	g := slow()
 	if err := fast.Release(within(t)); !errors.Is(err, client.ErrTaken) {

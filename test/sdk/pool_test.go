@@ -149,7 +149,7 @@ func TestGuardsOfOneRunShareTheirPartOfAPoolAndLoseItTogether(t *testing.T) {
 	}
 	release(t, first)
 	awaitUse(t, c, 1, 0)
-	moved := guard(c.LockAll(ctx, refs, append(options, client.TTL(time.Minute))...))
+	moved := guard(c.LockAll(ctx, refs, append(options, client.TTL(2*client.DefaultTTL))...))
 	if err := second.Release(ctx); !errors.Is(err, client.ErrTaken) || !slices.Equal(moved.Refs(), second.Refs()) {
 		t.Errorf("%v has moved to %v: %v", second.Refs(), moved.Refs(), err)
 	}
