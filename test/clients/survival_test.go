@@ -14,7 +14,7 @@ import (
 // survivals are the rows of the libraries in docs/GUARANTEES.md.
 var survivals = []struct{ ttl, outage time.Duration }{
 	{15 * time.Second, 6 * time.Second},
-	{time.Minute, 50 * time.Second},
+	{time.Minute, 45 * time.Second},
 	{2 * time.Minute, 70 * time.Second},
 }
 

@@ -25,7 +25,9 @@ const (
 // The outages that docs/GUARANTEES.md promises to survive, by TTL.
 var (
 	jobOutages     = map[time.Duration]time.Duration{defaultTTL: 8 * time.Second, longTTL: 90 * time.Second}
-	libraryOutages = map[time.Duration]time.Duration{defaultTTL: 6 * time.Second, longTTL: 70 * time.Second}
+	libraryOutages = map[time.Duration]time.Duration{
+		defaultTTL: 6 * time.Second, time.Minute: 45 * time.Second, longTTL: 70 * time.Second,
+	}
 )
 
 // A job holds a lock as "lockctl run" does: with its client, its renewals and its margin.

@@ -83,6 +83,8 @@ func TestHoldersSurviveThePromisedOutage(t *testing.T) {
 				if n := cut(w.startJob, ttl, jobOutages[ttl]); n > 0 {
 					t.Errorf("TTL %v, refused: %v: %d jobs were stopped", ttl, refuses, n)
 				}
+			}
+			for _, ttl := range []time.Duration{defaultTTL, time.Minute, longTTL} {
 				if n := cut(w.startProgram, ttl, libraryOutages[ttl]); n > 0 {
 					t.Errorf("TTL %v, refused: %v: %d programs have lost their locks", ttl, refuses, n)
 				}
