@@ -9,20 +9,21 @@ import math
 import sys
 from typing import TYPE_CHECKING, Any, Coroutine, Generator, NoReturn, cast
 
-from ._base import ABANDONED, DECORATOR_ADVICE, F, _BaseClient, _BaseLock
+from ._base import DECORATOR_ADVICE, F, _BaseClient, _BaseLock
 from ._core import Core, Ticket
-from ._crash import Crash
 from ._errors import Error
 from ._loop import wake
 from ._options import Request, name
+from ._outcome import CANCELLED, SUCCESS, UNCLAIMED
 from ._query import Holder
 from ._session import Claim
 from ._worker import worker
 
 
 class AsyncLock(_BaseLock):
-    """A lock that AsyncClient has acquired. Use it in one `async with` statement, or await `release`.
+    """A lock that AsyncClient has acquired. Use it in one `async with` statement, or await `succeed` and `release`.
 
+    The first release decides the outcome, and later ones change nothing.
     If the lock is lost inside the statement, the block is cancelled and the statement raises LockLost.
     """
 
@@ -45,17 +46,28 @@ class AsyncLock(_BaseLock):
         finally:
             self._claim.listeners.discard(listener)
 
+    async def succeed(self) -> None:
+        """Releases the lock and claims a success, as an `async with` statement does if its block ends normally.
+
+        It raises LockLost if the lock is lost, and Error if it was already released without a success.
+        """
+        await self._release(SUCCESS)
+        self._raise_unless_succeeded()
+
     async def release(self) -> None:
-        """Releases the lock after a success. It raises LockLost if the lock was not held until now."""
-        await self._release(None)
+        """Releases the lock without claiming a success. With until_success or keep_on_failure, that is a failure.
+
+        It raises LockLost if the lock was not held until its first release.
+        """
+        await self._release(UNCLAIMED)
 
     async def fail(self, why: str | BaseException) -> None:
         """Is `release` for work that has failed. An `async with` statement does this for an exception."""
         await self._release(why)
 
     async def abandon(self) -> None:
-        """Is `release` for work that has neither succeeded nor failed."""
-        await self._release(ABANDONED)
+        """Is `release` for work that has neither succeeded nor failed, whatever the lock's options."""
+        await self._release(CANCELLED)
 
     async def _release(self, outcome: object) -> None:
         self._note_outcome(outcome)
@@ -74,6 +86,7 @@ class AsyncLock(_BaseLock):
             self.check()
         except BaseException:
             self._task = None
+            self._claim.begin_release(CANCELLED)  # the block has never begun
             await self._end(True)
             raise
         return self
@@ -83,10 +96,10 @@ class AsyncLock(_BaseLock):
         is_own_cancel = self._has_cancelled and isinstance(error, asyncio.CancelledError)
         if sys.version_info >= (3, 11) and self._has_cancelled and task:
             is_own_cancel &= task.uncancel() <= self._earlier_cancels  # else another cancellation goes on
-        seems_cancelled = False
-        if sys.version_info >= (3, 11) and task:
-            seems_cancelled = task.cancelling() > self._earlier_cancels  # the block may have swallowed the exception
-        self._note_outcome(error, seems_cancelled)
+        outcome = SUCCESS
+        if sys.version_info >= (3, 11) and task and task.cancelling() > self._earlier_cancels:
+            outcome = UNCLAIMED  # the block may have swallowed the CancelledError
+        self._note_outcome(outcome if error is None else error)
         await self._end(kind is not None, waits=kind is not GeneratorExit)
         if is_own_cancel:
             raise self._claim.loss()
@@ -104,13 +117,15 @@ class AsyncLock(_BaseLock):
                 await worker.clean_up_async(work)
             else:
                 worker.start(work)
-            self._warn_unless_recorded()
+            self._finish_release()
 
     if not TYPE_CHECKING:  # Python itself would raise the TypeError, but leave the lock held
 
         def __enter__(self, *args: object) -> NoReturn:
-            if self._belongs_to(object()) and self._begin_release():
-                worker.start(functools.partial(self._core.release, self._claim, True))
+            if self._belongs_to(object()):
+                self._claim.begin_release(CANCELLED)  # the block has never begun
+                if self._begin_release():
+                    worker.start(functools.partial(self._core.release, self._claim, True))
             raise TypeError("use `async with` for the locks of lockd.AsyncClient")
 
         __exit__ = __enter__
@@ -204,7 +219,8 @@ class AsyncClient(_BaseClient[PendingLock]):
         """
         self._is_closed = True
         for core in self._all_cores():
-            await worker.clean_up_async(functools.partial(core.close, Crash()), is_last=True)
+            await worker.clean_up_async(core.close, is_last=True)
+            core.warn_of_unclaimed()
             core.warn_of_held()
 
     async def __aenter__(self) -> AsyncClient:

@@ -9,11 +9,10 @@ from typing import Any, Callable, Generic, Sequence, TypeVar
 
 from ._cluster import Cluster
 from ._core import CLOSED, Core
-from ._crash import CrashWatch
 from ._errors import Error, LockLost
 from ._fork import notice_fork
 from ._options import Request, check_settings, for_key, for_refs
-from ._outcome import CANCELLED, SUCCESS, UNKNOWN_ERROR, Outcome, outcome_of
+from ._outcome import SUCCESS, UNCLAIMED, UNKNOWN_ERROR, Outcome, outcome_of
 from ._session import Claim
 from ._test_nodes import TestNode, test_nodes
 from ._uwsgi import guard_forks
@@ -23,7 +22,6 @@ L = TypeVar("L")
 F = TypeVar("F", bound=Callable[..., Any])
 
 DECORATOR_ADVICE = "a lock is not a decorator: use @client.locked(...)"
-ABANDONED = object()  # the outcome of `abandon`
 
 guard_forks()
 
@@ -65,9 +63,11 @@ class _BaseClient(Generic[L]):
             your bookings. It needs a reason, and the rule break except for your own tree locks and bookings.
         outer_run_id: a run of yours for which this one does a part of the work. The call passes the freezes that
             this run would pass, and goes ahead of the requests that wait for its locks.
-        keep_on_failure: keeps the lock for that long if an exception leaves its block, or its session expires.
-            Without a block, an exception counts if it stops the program or the thread, or closes the client.
+        keep_on_failure: keeps the lock for that long after a failure, or if its session expires.
         until_success: applies min_hold only after a success, so the work must be safe to repeat.
+
+        A block that ends normally claims a success, and so does the lock's `succeed`. With keep_on_failure or
+        until_success, a release without such a claim is a failure, unless it is `abandon`.
 
         It waits without end, or for `wait`. It raises Refused or Unavailable, and then nothing stays
         locked or queued. That also holds for a cancelled task and the exception of a signal handler.
@@ -141,9 +141,9 @@ class _BaseLock:
     labels_of: dict[str, dict[str, str]]
     """The labels of each name."""
     previous: dict[str, str] | None
-    """An earlier holder, if its hold expired or was broken. It may have left its work half done."""
+    """An earlier holder, if its hold expired or was broken; "end" says which. Its work may be half done."""
     previous_failure: dict[str, str] | None
-    """An earlier holder's "run_id" and "failure", if its work has failed."""
+    """An earlier holder's "run_id" and "failure", if it failed, crashed or was broken. `previous` says which."""
 
     def __init__(self, core: Core, claim: Claim) -> None:
         self.run_id, self.tokens, self.slots = claim.run_id, dict(claim.tokens), dict(claim.slots)
@@ -152,10 +152,9 @@ class _BaseLock:
         self.labels, self.labels_of = claim.labels[min(self.slots)], claim.labels
         self.previous, self.previous_failure = claim.previous, claim.previous_failure
         self._core, self._claim = core, claim
-        self._why_no_success = ""  # set if the block was stopped without an error that the program would see
+        self._has_waited = False  # for the release, so later calls return at once
         self._block: dict[None, object] = {}  # the one block that this lock serves
-        if "keep_on_failure" in claim.request.fields:
-            claim.crash_watch = CrashWatch(claim.thread)
+        claim.is_delivered = True
         claim.owner = weakref.ref(self)  # a __del__ would swallow the exception of a signal handler
 
     @property
@@ -185,51 +184,37 @@ class _BaseLock:
             raise Error("this lock is in use by another block; call client.lock() for each block")
         self._claim.is_entered = True
 
-    def _note_outcome(self, error: object, seems_cancelled: bool = False) -> None:
-        """Has the release report an exception or a text, or a success for None, unless the release has begun."""
-        outcome = CANCELLED if error is None or error is ABANDONED else UNKNOWN_ERROR
+    def _note_outcome(self, end: object) -> None:
+        """Has the release report an Outcome, an exception or a text, unless the release has begun."""
+        outcome = UNCLAIMED if end.__class__ is Outcome else UNKNOWN_ERROR
         try:
             self._claim.why_not_held()  # notices a lease that ended before the release
-            outcome = self._outcome_of(error, seems_cancelled)
+            outcome = end if isinstance(end, Outcome) else outcome_of(end)
         finally:  # a signal handler may have raised, and a call of `begin_release` would give it another turn
             self._claim.outcome = self._claim.outcome or outcome
 
-    def _outcome_of(self, error: object, seems_cancelled: bool) -> Outcome:
-        if error is ABANDONED:
-            return CANCELLED
-        if error is None and not seems_cancelled:
-            return SUCCESS
-        outcome = outcome_of(error)
-        if outcome is CANCELLED and not self._claim.is_released:
-            cause = "a cancellation" if error is None else type(error).__name__
-            self._why_no_success = f"{cause} has stopped its block"
-        return SUCCESS if outcome is CANCELLED and self._is_plain_retry() else outcome
-
-    def _is_plain_retry(self) -> bool:
-        """Reports whether the lock is a retry that lifts its run's kept hold unless it reports a failure."""
-        is_retry = (self.previous_failure or self.previous or {}).get("run_id") == self.run_id
-        return is_retry and "until_success" not in self._claim.request.fields
-
     def _begin_release(self) -> bool:
         """Marks the lock as released, and reports whether the worker has anything to do."""
-        if not self._is_own:
+        if not self._is_own or self._has_waited:
             return False
         self._claim.why_not_held()  # notices a lease that ended before the release
-        self._claim.begin_release(CANCELLED)
+        self._claim.begin_release(UNCLAIMED)
+        self._claim.warn_if_unclaimed()
         return not (self._claim.ending and self._claim.ending.done())
 
-    def _warn_unless_recorded(self) -> None:
-        """Tells the program after a release if a job with until_success may run again."""
-        claim = self._claim
-        if "until_success" not in claim.request.fields:
-            return
-        names = ", ".join(claim.tokens)
-        is_unconfirmed = claim.ending and not claim.ending.done() and not claim.why_lost
-        if self._why_no_success:
-            worker.warn_caller("no success is recorded for %s, because %s", names, self._why_no_success)
-        elif claim.outcome is SUCCESS and is_unconfirmed:
-            worker.warn_caller("the cluster has not confirmed the success of %s; "
-                               "the release continues in the background, and the job may run again", names)
+    def _finish_release(self) -> None:
+        """Ends the wait for a release. It tells the program if a job with until_success may run again."""
+        claim, self._has_waited = self._claim, True
+        is_unconfirmed = claim.ending and not claim.ending.done()
+        if is_unconfirmed and claim.report() is SUCCESS and "until_success" in claim.request.fields:
+            worker.warn_caller("the cluster has not confirmed the success of %s; the release continues in the "
+                               "background, and the job may run again", ", ".join(claim.tokens))
+
+    def _raise_unless_succeeded(self) -> None:
+        if not self._is_own:
+            self.check()
+        if self._claim.outcome is not SUCCESS:
+            raise Error(f"{', '.join(self.tokens)} was already released without a success; call succeed() first")
 
     def _raise_if_lost(self) -> None:
         if self._is_own and self._claim.why_lost:

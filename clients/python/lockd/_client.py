@@ -7,11 +7,11 @@ import inspect
 import math
 from typing import TYPE_CHECKING, Any, Generator, NoReturn, cast
 
-from ._base import ABANDONED, DECORATOR_ADVICE, F, _BaseClient, _BaseLock
+from ._base import DECORATOR_ADVICE, F, _BaseClient, _BaseLock
 from ._cluster import now
 from ._core import Ticket
-from ._crash import Crash
 from ._options import Request, name
+from ._outcome import CANCELLED, SUCCESS, UNCLAIMED
 from ._query import Holder
 from ._worker import CLOCK_TICK, Stuck, calling_thread, closed_gate, worker
 
@@ -20,7 +20,10 @@ GENERATOR_ADVICE = "a generator runs after its call has returned; lock inside it
 
 
 class Lock(_BaseLock):
-    """A lock that Client has acquired. Use it in one `with` statement, or call `release`."""
+    """A lock that Client has acquired. Use it in one `with` statement, or call `succeed` and `release`.
+
+    The first release decides the outcome, and later ones change nothing.
+    """
 
     def sleep(self, seconds: float = math.inf) -> None:
         """Is time.sleep, but raises LockLost as soon as the lock is lost or released."""
@@ -35,17 +38,28 @@ class Lock(_BaseLock):
         finally:
             self._claim.listeners.discard(listener)
 
+    def succeed(self) -> None:
+        """Releases the lock and claims a success, as a `with` statement does if its block ends normally.
+
+        It raises LockLost if the lock is lost, and Error if it was already released without a success.
+        """
+        self.__exit__(None, SUCCESS, None)
+        self._raise_unless_succeeded()
+
     def release(self) -> None:
-        """Releases the lock after a success. It raises LockLost if the lock was not held until now."""
-        self.__exit__(None, None, None)
+        """Releases the lock without claiming a success. With until_success or keep_on_failure, that is a failure.
+
+        It raises LockLost if the lock was not held until its first release.
+        """
+        self.__exit__(None, UNCLAIMED, None)
 
     def fail(self, why: str | BaseException) -> None:
         """Is `release` for work that has failed. A `with` statement does this for an exception."""
-        self.__exit__(None, why, None)
+        self.__exit__(None, "" if why is None else why, None)
 
     def abandon(self) -> None:
-        """Is `release` for work that has neither succeeded nor failed."""
-        self.__exit__(None, ABANDONED, None)
+        """Is `release` for work that has neither succeeded nor failed, whatever the lock's options."""
+        self.__exit__(None, CANCELLED, None)
 
     def __enter__(self) -> Lock:
         block: list[None] = []  # a call of object() would give a signal handler its turn before the try
@@ -55,12 +69,12 @@ class Lock(_BaseLock):
             return self
         except BaseException:
             if self._belongs_to(block):
-                self._end(True)
+                self._give_back()
             raise
 
     def __exit__(self, kind: object, error: object, traceback: object) -> None:
         try:
-            self._note_outcome(error)
+            self._note_outcome(SUCCESS if error is None else error)
             self._end(kind is not None)
         except BaseException:  # a signal handler may have raised before the release was handed over
             self._end(True, waits=False)
@@ -75,11 +89,16 @@ class Lock(_BaseLock):
                 worker.start(lambda: core.release(claim, has_failed))
             else:
                 worker.clean_up(lambda: core.release(claim, has_failed))
-                self._warn_unless_recorded()
+                self._finish_release()
+
+    def _give_back(self) -> None:
+        """Releases a lock whose block has never begun."""
+        self._claim.begin_release(CANCELLED)
+        self._end(True)
 
     def _refuse(self, advice: str) -> NoReturn:
         if self._belongs_to(object()):
-            self._end(True)
+            self._give_back()
         raise TypeError(advice)
 
     if not TYPE_CHECKING:  # Python itself would raise the TypeError, but leave the lock held
@@ -120,7 +139,8 @@ class Client(_BaseClient[Lock]):
         """
         self._is_closed = True
         for core in self._all_cores():
-            worker.clean_up(functools.partial(core.close, Crash(), calling_thread()), is_last=True)
+            worker.clean_up(functools.partial(core.close, calling_thread()), is_last=True)
+            core.warn_of_unclaimed()
             core.warn_of_held(calling_thread())
 
     def __enter__(self) -> Client:

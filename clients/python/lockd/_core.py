@@ -1,4 +1,4 @@
-"""What Client and AsyncClient have in common. All of it except `warn_of_held` runs in the worker's thread.
+"""What Client and AsyncClient have in common. All of it except the `warn_of` methods runs in the worker's thread.
 
 A claim never shares a hold. If a run asks for a name that it already has or wants in this client, the
 new claim gets a session of its own. The cluster then moves the hold there, with a new token, and the
@@ -15,18 +15,17 @@ from typing import Any
 
 from ._calls import Call, Caller
 from ._cluster import Cluster, now
-from ._crash import Crash
 from ._errors import Error, Refused, Unavailable
 from ._fork import forgetters, inherited, notice_fork
 from ._http import close_idle
 from ._limits import ATTEMPT, Limit, Overdue, Retry, Slot, Slots
 from ._loop import sleep
 from ._options import MAX_WAIT, Request, Settings, duration
-from ._outcome import CANCELLED
+from ._outcome import CANCELLED, UNCLAIMED
 from ._query import Holder, read_holders
-from ._session import Claim, Session
+from ._session import CLIENT_CLOSED, Claim, Session
 from ._watch import watch
-from ._worker import CRASHED, LINGER, TICK, calling_thread, settle, worker
+from ._worker import CRASHED, LINGER, TICK, calling_thread, settle, warn, worker
 
 RELEASE_WAIT = 5.0  # if no node works on a release for that long, it goes on in the background
 WITHDRAW_WAIT = 1.0  # how long an interrupted call waits until it has left the queue
@@ -37,7 +36,6 @@ MAX_STARTING = 64  # acquires that are not yet queued, decided or refused as ove
 MAX_ACQUIRES = 900  # in one session; the cluster remembers 1024 gaps between the seqs that are done
 MAX_UNUSED_SESSIONS = 8  # of all clients together
 CLOSED = "the client is closed"
-CLIENT_CLOSED = "its client was closed"
 TAKEN_HERE = "this client has asked for it again with the same run id"
 
 sessions: dict[Session, Core] = {}  # of all clients, until they are closed
@@ -65,6 +63,7 @@ class Core:
         self._claims: set[Claim] = set()
         self._by_name: dict[tuple[str, str, str], set[Claim]] = {}  # by run, kind and name
         self._calls: set[Limit] = set()  # of the acquires and queries in progress
+        self._forced: list[Claim] = []  # released by a close or the exit, until `warn_of_unclaimed` has seen them
         self._watcher: asyncio.Task[None] | None = None
         self._closing: asyncio.Task[None] | None = None
 
@@ -354,13 +353,13 @@ class Core:
             session.close(why).add_done_callback(forget)
         return session.close()
 
-    async def close(self, crash: Crash, blocked: threading.Thread | None = None) -> None:
+    async def close(self, blocked: threading.Thread | None = None) -> None:
         """`blocked` is the thread that waits for this call, so its blocks cannot finish meanwhile."""
         self.is_closed = True
         if self.life is not worker.life:
             return
         if not self._closing:
-            self._begin_closing(crash)
+            self._begin_closing()
             self._closing = worker.spawn(self._finish_closing())
         await await_blocks([claim for claim in self._claims if claim.thread is not blocked], CLOSE_WAIT)
         if any(claim.has_running_block() for claim in self._claims):
@@ -374,7 +373,18 @@ class Core:
         if names := sorted(name for claim in held for name in claim.tokens):
             worker.warn_caller("the client is closed, but these locks are still held: %.200s", ", ".join(names))
 
-    def _begin_closing(self, crash: Crash) -> None:
+    def warn_of_unclaimed(self) -> None:
+        """The thread that closes the client or exits runs this afterwards, so that no exit overtakes the warnings."""
+        forced, self._forced = self._forced, []
+        for claim in forced:
+            claim.warn_if_unclaimed()
+
+    def _force_release(self, claim: Claim) -> None:
+        claim.begin_forced_release()
+        if claim.report() is UNCLAIMED:
+            self._forced.append(claim)
+
+    def _begin_closing(self) -> None:
         """Reports all locks as lost, and releases those without a running block."""
         for limit in self._calls:
             limit.abort(Error(CLOSED))
@@ -382,7 +392,7 @@ class Core:
             claim.lose(CLIENT_CLOSED)  # from now on, no block can begin
         running = {claim for claim in self._claims if claim.has_running_block()}
         for claim in self._claims - running:
-            claim.begin_forced_release(crash)
+            self._force_release(claim)
         for session in self._sessions:
             if not session.claims & running and not has_outcomes_to_report(session):
                 self._close_session(session, CLIENT_CLOSED)
@@ -391,6 +401,10 @@ class Core:
 
     async def _finish_closing(self) -> None:
         await await_blocks(list(self._claims), CLOSE_GRACE)
+        for claim in self._claims:
+            if not claim.is_released:  # the program has dropped the lock without leaving its block
+                claim.begin_forced_release()
+                claim.warn_if_unclaimed(warn)
         await settle(*(self._end(claim) for claim in self._claims))
         await settle(*(self._close_session(session) for session in self._sessions))
         await self._caller.close()
@@ -402,12 +416,12 @@ class Core:
         else:
             await wait_while_working(self._caller, task, self._release_limit())
 
-    def end_at_exit(self, session: Session, crash: Crash) -> list[asyncio.Task[None]]:
+    def end_at_exit(self, session: Session) -> list[asyncio.Task[None]]:
         """The locks of daemon threads that still work must expire instead, so that the next holder is warned."""
         working = {claim for claim in session.claims if claim.tokens and not claim.is_released
                    and claim.thread.daemon and claim.thread.is_alive()}
         for claim in session.claims - working:
-            claim.begin_forced_release(crash)
+            self._force_release(claim)
             if not claim.tokens:
                 claim.limit.abort(Exiting())
         if not working and not has_outcomes_to_report(session):
@@ -437,10 +451,10 @@ def has_outcomes_to_report(session: Session) -> bool:
 exiting: list[bool] = []
 
 
-async def end_all(crash: Crash) -> None:
+async def end_all() -> None:
     await asyncio.gather(*(
         core.await_cleanup(task)
-        for session, core in list(sessions.items()) for task in core.end_at_exit(session, crash)))
+        for session, core in list(sessions.items()) for task in core.end_at_exit(session)))
 
 
 def release_forgotten() -> None:
@@ -448,8 +462,10 @@ def release_forgotten() -> None:
     exiting.append(True)
     notice_fork()
     if any(session.closing or not session.why_over() for session in list(sessions)):
-        crash = Crash()
-        worker.clean_up(lambda: end_all(crash))
+        cores = list(sessions.values())
+        worker.clean_up(end_all)
+        for core in cores:
+            core.warn_of_unclaimed()
 
 
 def end_sessions() -> None:

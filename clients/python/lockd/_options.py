@@ -191,10 +191,8 @@ def message_of(error: object) -> str:
 
 
 def failure_of(error: object) -> str:
-    """Returns what the cluster is told of an exception or a text. It is empty if that is no failure."""
-    if error is None or isinstance(error, GeneratorExit) or isinstance(error, SystemExit) and not error.code:
-        return ""
+    """Returns what the cluster is told of an exception or a text. It is never empty."""
     words = [type(error).__name__] if isinstance(error, BaseException) else []
-    message = message_of(error)[:MAX_FAILURE_BYTES]
+    message = "" if error is None else message_of(error)[:MAX_FAILURE_BYTES]
     words.append(" ".join("".join(c if c.isprintable() else " " for c in message).split()))
     return ": ".join(filter(None, words)).encode()[:MAX_FAILURE_BYTES].decode(errors="ignore") or "failed"

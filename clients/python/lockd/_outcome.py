@@ -16,13 +16,14 @@ class Outcome(NamedTuple):
 
 
 SUCCESS = Outcome("", True)
-CANCELLED = Outcome("", False)  # also for a lock that was never delivered; closing the session reports the same
+CANCELLED = Outcome("", False)  # for `abandon` and a lock that was never delivered; closing the session does the same
+UNCLAIMED = Outcome("released without a claim of success", True)  # `Claim.report` decides whether it is a failure
 UNKNOWN_ERROR = Outcome("failed", False)
 
 
 def outcome_of(error: object) -> Outcome:
     """Returns the outcome for an exception or a text."""
-    failure = failure_of(error)
-    if not failure:  # sys.exit(0) is also how a handler of SIGTERM stops the work
-        return CANCELLED
-    return Outcome(failure, not isinstance(error, (KeyboardInterrupt, asyncio.CancelledError)))
+    is_clean_exit = isinstance(error, SystemExit) and not error.code  # also how a handler of SIGTERM stops the work
+    if is_clean_exit or isinstance(error, GeneratorExit):
+        return UNCLAIMED
+    return Outcome(failure_of(error), not isinstance(error, (KeyboardInterrupt, asyncio.CancelledError)))

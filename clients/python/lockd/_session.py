@@ -13,12 +13,11 @@ from typing import Any, Callable, Collection
 
 from ._calls import Answer, Call, Caller
 from ._cluster import now
-from ._crash import Crash, CrashWatch
 from ._errors import Error, LockLost, Refused
 from ._limits import ATTEMPT, Limit, Retry
 from ._loop import sleep
 from ._options import Request, Settings, duration
-from ._outcome import CANCELLED, Outcome
+from ._outcome import CANCELLED, SUCCESS, UNCLAIMED, Outcome
 from ._query import read_all
 from ._seqs import Seqs
 from ._worker import CLOCK_TICK, settle, warn, worker
@@ -26,6 +25,7 @@ from ._worker import CLOCK_TICK, settle, warn, worker
 DROP_CHECK = 1.0  # how often a quiet process looks for locks that were garbage collected
 NO_TOKEN = 2**53 - 1  # a release that names it releases nothing
 TAKEN = "it was broken or taken over, or its session has ended"
+CLIENT_CLOSED = "its client was closed"
 
 
 def printable(text: str) -> str:
@@ -36,7 +36,7 @@ class Claim:
     """One attempt to acquire, and the holds that result from it.
 
     It is waiting until it has `tokens`, held until it has an `outcome`, and releasing until `ending` is done.
-    Any thread may call `why_not_held` and `begin_release`.
+    Any thread may call `why_not_held`, `begin_release` and `warn_if_unclaimed`.
     """
 
     session: Session | None = None
@@ -44,7 +44,8 @@ class Claim:
     previous: dict[str, str] | None = None
     previous_failure: dict[str, str] | None = None
     outcome: Outcome | None = None
-    crash_watch: CrashWatch | None = None  # set when a lock with keep_on_failure reaches the program
+    is_delivered = False  # the program has got a lock object for it
+    _has_warned = False
     is_in_doubt = False  # the grant may be out of date when it arrives
     why_lost = ""
     is_entered = False  # by a `with` statement
@@ -68,13 +69,36 @@ class Claim:
         """Marks the claim as released. The first outcome counts."""
         self.outcome = self.outcome or outcome
 
-    def begin_forced_release(self, crash: Crash) -> None:
+    def begin_forced_release(self) -> None:
         """Is `begin_release` for a close or the exit."""
-        self.begin_release(self.crash_watch.outcome(crash) if self.crash_watch else CANCELLED)
+        self.why_not_held()  # notices a lease that ended before the release
+        self.begin_release(UNCLAIMED if self.is_delivered else CANCELLED)
+
+    def report(self) -> Outcome:
+        """Returns what the release tells the cluster.
+
+        A release without a claim of success is a failure if an option of the lock depends on the outcome.
+        Otherwise it is neither a success nor a failure, and the same holds if the lock was lost.
+        """
+        outcome = self.outcome or CANCELLED
+        if outcome is SUCCESS and self.why_lost:
+            outcome = UNCLAIMED
+        if outcome is not UNCLAIMED:
+            return Outcome(outcome.failure, False) if self.why_lost else outcome
+        needs_outcome = "until_success" in self.request.fields or "keep_on_failure" in self.request.fields
+        is_held = self.why_lost in ("", CLIENT_CLOSED)  # a close stops the work, but the cluster keeps the hold
+        return UNCLAIMED if needs_outcome and is_held else CANCELLED
 
     def has_outcome_to_report(self) -> bool:
         """Reports whether closing the session, in place of a release, would drop a success or a failure."""
-        return self.outcome not in (None, CANCELLED)
+        return self.report() != CANCELLED
+
+    def warn_if_unclaimed(self, log: Callable[[str, str], None] = worker.warn_caller) -> None:
+        """Warns once if the release is a failure only because no success was claimed."""
+        if self.report() is UNCLAIMED and not self._has_warned:
+            self._has_warned = True
+            log("no success is recorded for %s: it was released without a claim of success, which counts as a failure; "
+                "call lock.succeed() when the work has succeeded", ", ".join(self.tokens))
 
     def why_not_held(self) -> str:
         if not self.is_released and self.session and (why := self.session.why_over()):
@@ -382,9 +406,8 @@ class Session:
         gives = [{claim.request.kind: name, "token": token} if token else {claim.request.kind: name}
                  for name, token in holds]
         body: dict[str, Any] = gives[0] if len(gives) == 1 else {"refs": gives}
-        outcome = claim.outcome or CANCELLED
-        body["run_id"], body["failure"] = claim.run_id, outcome.failure
-        body["unfinished"] = not outcome.is_finished or bool(claim.why_lost)
+        report = claim.report()
+        body.update(run_id=claim.run_id, failure=report.failure, unfinished=not report.is_finished)
         gives_up = claim.abandoned_seq()
         limit, failure = self._cleanup_limit(), None
         while not self._has_expired():

@@ -8,7 +8,6 @@ from typing import Iterator
 
 from ._cluster import Cluster
 from ._core import Core
-from ._crash import Crash
 from ._worker import calling_thread, worker
 
 
@@ -32,4 +31,4 @@ def redirect_clients(cluster: Cluster) -> Iterator[None]:
         test_nodes.remove(node)
         while node.cores:  # or else the exit would wait for a node that is gone
             for core in list(node.cores.popitem()[1].values()):
-                worker.clean_up(partial(core.close, Crash(), calling_thread()))
+                worker.clean_up(partial(core.close, calling_thread()))

@@ -140,6 +140,10 @@ class Console:
             say("inside")
         return "released"
 
+    def succeed(self, step: Step) -> str:
+        self.locks[step["Lock"]].succeed()
+        return "released"
+
     def release(self, step: Step) -> str:
         self.locks[step["Lock"]].release()
         return "released"

@@ -240,7 +240,7 @@ def test_a_client_outlives_event_loops() -> None:
     assert done == [1, 2] and sessions() == 0
 
 
-async def test_a_cancelled_task_is_neither_a_success_nor_a_failure() -> None:
+async def test_a_cancelled_task_is_no_success() -> None:
     client, begun = lockd.AsyncClient(ttl=TTL), asyncio.Event()
     ask("/v1/resources/set", {"ref": "x"})
     warnings = collect_warnings()
@@ -254,7 +254,7 @@ async def test_a_cancelled_task_is_neither_a_success_nor_a_failure() -> None:
                 if not swallows:
                     raise
 
-    for swallows in False, sys.version_info >= (3, 11):
+    async def cancel(swallows: bool) -> None:
         begun.clear()
         task = asyncio.create_task(job(swallows))
         await begun.wait()
@@ -262,11 +262,20 @@ async def test_a_cancelled_task_is_neither_a_success_nor_a_failure() -> None:
         await asyncio.wait([task])
         await until("x", 0, 0)
         assert len(warnings) == swallows, warnings
+
+    def recorded() -> set[str]:
+        return {"succeeded_at", "failures"} & set(ask("/v1/resources")["resources"][0])
+
+    await cancel(swallows=False)
     await (await client.lock("x")).abandon()
-    assert not {"succeeded_at", "failures"} & set(ask("/v1/resources")["resources"][0])
+    await (await client.lock("x")).release()
+    assert not recorded()
+    if sys.version_info >= (3, 11):
+        await cancel(swallows=True)
+        assert recorded() == {"failures"}
     await work_under(client, "x", [])
     await (await client.lock("x")).fail("no space")
-    assert {"succeeded_at", "failures"} <= set(ask("/v1/resources")["resources"][0])
+    assert recorded() == {"succeeded_at", "failures"}
 
 
 REFUSALS = 'lockd_refusals_total{code="overloaded"}'

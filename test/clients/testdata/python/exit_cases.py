@@ -21,16 +21,16 @@ def test_an_exit_with_code_0_warns_before_the_program_stops() -> None:
     assert counts("job") == (0, 0)
 
 
-def test_a_closed_generator_warns_unless_it_has_released() -> None:
-    def rows(releases: bool) -> Generator[None, None, None]:
+def test_a_closed_generator_warns_unless_it_has_claimed_a_success() -> None:
+    def rows(claims: bool) -> Generator[None, None, None]:
         with client.lock("job", **JOB) as lock:
-            if releases:
-                lock.release()
+            if claims:
+                lock.succeed()
             yield
 
     client, warnings = lockd.Client(ttl=TTL), collect_warnings()
-    for releases in False, True:
-        generator = rows(releases)
+    for claims in False, True:
+        generator = rows(claims)
         next(generator)
         generator.close()
         assert len(warnings) == 1 and NO_SUCCESS in warnings[0], warnings

@@ -32,6 +32,11 @@ def counts(ref: str) -> tuple[int, int]:
     return state["holder_count"], state["waiter_count"]
 
 
+def failures(ref: str) -> list[str | None]:
+    """Returns the failure of each hold on a reference. Only a kept hold has one."""
+    return [holder.get("failure") for holder in ask("/v1/locks/" + ref)["holders"]]
+
+
 def sessions() -> int:
     return len(ask("/v1/sessions")["sessions"])
 
