@@ -29,12 +29,13 @@ guard_forks()
 class _BaseClient(Generic[L]):
     def __init__(self, addresses: str | Sequence[str] | None = None, *,
                  credentials: str | os.PathLike[str] | None = None,
-                 ttl: float = 15, lock_delay: float = 0, timeout: float | None = None) -> None:
+                 ttl: float = 60, lock_delay: float = 0, timeout: float | None = None) -> None:
         """Reads the credentials, and sends nothing.
 
         credentials: a file of `lockctl user add`, or its content. The default is LOCKD_CREDENTIALS.
         addresses: the nodes' URLs. The default is LOCKD_ADDR, else those in the credentials, else the local cluster.
-        ttl: how long the locks of a process stay after it has died, 1 s to 24 h.
+        ttl: how long the locks of a process stay after it has died, 1 s to 24 h. They survive a pause or
+            an outage that is somewhat shorter.
         lock_delay: how long they stay blocked after that, and after a break, up to 60 s.
         timeout: how long a call keeps trying while no node serves it. The default is 30 s, not counting up to
             5 minutes in which a node is working on the command.

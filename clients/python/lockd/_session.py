@@ -22,6 +22,7 @@ from ._query import read_all
 from ._seqs import Seqs
 from ._worker import CLOCK_TICK, settle, warn, worker
 
+MAX_PACE = 15.0  # a longer TTL lengthens the lease, and makes nothing else slower
 DROP_CHECK = 1.0  # how often a quiet process looks for locks that were garbage collected
 NO_TOKEN = 2**53 - 1  # a release that names it releases nothing
 TAKEN = "it was broken or taken over, or its session has ended"
@@ -151,6 +152,11 @@ class Session:
         self._open_limit = Limit()  # the calls that need the session have limits of their own
         self.opening = caller.spawn(self._open(reserve))
 
+    @property
+    def _pace(self) -> float:
+        """The time from which all intervals and time limits are computed, except those of the lease itself."""
+        return min(self.ttl, MAX_PACE)
+
     def why_over(self) -> str:
         """Returns why the session is over, or nothing. It reads the clock, and any thread may call it."""
         if now() >= self._lease_end and not self._why_over:
@@ -210,7 +216,7 @@ class Session:
             if answer.body.get("reserved"):  # its TTL begins later
                 self.to_open = {name: value for name, value in body.items() if value}
                 answer = answer._replace(sent=now())
-            elif now() >= answer.sent + self.ttl / 3:
+            elif now() >= answer.sent + self._pace / 3:
                 # The session was slow to open. Nothing relies on its lease yet, so that may begin anew.
                 answer = await self._send_keepalive(self._open_limit)
         except Error as error:
@@ -223,11 +229,11 @@ class Session:
 
     async def _send_keepalive(self, limit: Limit) -> Answer:
         return await self.caller.call(Call("POST", f"/v1/sessions/{self.id}/keepalive", limit, is_keepalive=True,
-                                           patience=min(self.ttl / 4, ATTEMPT)))
+                                           patience=min(self._pace / 4, ATTEMPT)))
 
     async def _keep_alive(self) -> None:
         while True:
-            while (left := self._lease[0] + self.ttl / 3 - now()) > 0:
+            while (left := self._lease[0] + self._pace / 3 - now()) > 0:
                 await sleep(left)
             stalled, may_be_reserved, kept = worker.stalled(), self.to_open, Answer({}, now())
             try:
@@ -236,7 +242,7 @@ class Session:
                 # If it is missing, its TTL has not begun, or its acquire will find it gone.
                 if not (may_be_reserved and isinstance(error, Refused) and error.code == "session_not_found"):
                     self._note_error(error)
-                    await sleep(min(self.ttl / 20, 1))
+                    await sleep(self._pace / 20)
                     continue
             if self.why_over():  # a lease that has ended stays so
                 return
@@ -248,7 +254,7 @@ class Session:
             if worker.is_quiet:
                 await worker.rest(min(self._lease_end - now(), DROP_CHECK))
             else:
-                await sleep(min(self.ttl / 50, CLOCK_TICK))
+                await sleep(min(self._pace / 50, CLOCK_TICK))
             self._warn_of_dropped()
         self.end(why)
 
@@ -295,7 +301,7 @@ class Session:
                 if not claim.why_not_held():
                     runs.setdefault(claim.run_id, []).append(claim)
             self._unaudited = set()
-            await asyncio.gather(*(self.audit(claims, Limit(self.ttl, self.ttl)) for claims in runs.values()))
+            await asyncio.gather(*(self.audit(claims, Limit(self._pace, self._pace)) for claims in runs.values()))
 
     async def audit(self, claims: list[Claim], limit: Limit) -> None:
         """Marks the claims of one run as lost unless the cluster confirms their holds."""

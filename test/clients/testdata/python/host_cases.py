@@ -20,10 +20,10 @@ def apply_nest_asyncio() -> None:
 
 
 def await_break(lock: lockd.Lock) -> None:
-    """With the long TTL, only a stream reports the break in time."""
+    """Only a stream reports the break in time, because the first keepalive is due after 5 s."""
     break_lock(lock.refs[0])
     with raises(lockd.LockLost), lock:
-        lock.sleep(TTL / 4)
+        lock.sleep(4)
         raise AssertionError("the break went unnoticed")
 
 

@@ -13,7 +13,7 @@ import urllib.request
 from contextlib import contextmanager
 from typing import Any, Callable, Iterator
 
-TTL = 300  # neither a keepalive nor an expiry can do what a case expects at once
+TTL = 300  # no expiry can do what a case expects at once
 PATIENCE = 30
 
 
