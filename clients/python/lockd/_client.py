@@ -135,7 +135,7 @@ class Client(_BaseClient[Lock]):
     def close(self) -> None:
         """Releases all locks, which then count as lost. Waiting calls and later ones raise Error.
 
-        A running `with` block keeps its lock until it is left, for 60 s at most. `close` waits up to 2 s for that.
+        A running `with` block keeps its lock until it is left. `close` waits up to 2 s for that.
         """
         self._is_closed = True
         for core in self._all_cores():

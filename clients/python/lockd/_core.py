@@ -23,15 +23,14 @@ from ._loop import sleep
 from ._options import MAX_WAIT, Request, Settings, duration
 from ._outcome import CANCELLED, UNCLAIMED
 from ._query import Holder, read_holders
-from ._session import CLIENT_CLOSED, Claim, Session
+from ._session import CLIENT_CLOSED, DROP_CHECK, Claim, Session
 from ._watch import watch
 from ._worker import CRASHED, LINGER, TICK, calling_thread, settle, warn, worker
 
 RELEASE_WAIT = 5.0  # if no node works on a release for that long, it goes on in the background
 WITHDRAW_WAIT = 1.0  # how long an interrupted call waits until it has left the queue
 OUTAGE_WAIT = 0.5  # how long a close or the exit waits during an outage, if it has no lock to release
-CLOSE_WAIT = 2.0  # how long `close` waits for running blocks
-CLOSE_GRACE = 60.0  # how long those keep their locks
+CLOSE_WAIT = 2.0  # how long `close` waits for running blocks, which keep their locks until they end
 MAX_STARTING = 64  # acquires that are not yet queued, decided or refused as overloaded
 MAX_ACQUIRES = 900  # in one session; the cluster remembers 1024 gaps between the seqs that are done
 MAX_UNUSED_SESSIONS = 8  # of all clients together
@@ -400,7 +399,11 @@ class Core:
             self._end(claim)
 
     async def _finish_closing(self) -> None:
-        await await_blocks(list(self._claims), CLOSE_GRACE)
+        while any(claim.has_running_block() for claim in self._claims):
+            if worker.is_quiet:
+                await worker.rest(DROP_CHECK)  # the release at the end of a block wakes it
+            else:
+                await sleep(TICK / 5)
         for claim in self._claims:
             if not claim.is_released:  # the program has dropped the lock without leaving its block
                 claim.begin_forced_release()

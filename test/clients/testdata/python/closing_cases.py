@@ -5,10 +5,11 @@ from __future__ import annotations
 import asyncio
 import signal
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import lockd
-from support import PATIENCE, TTL, collect_warnings, counts, eventually, raises, run, sessions, until
+from support import PATIENCE, TTL, collect_warnings, counts, eventually, failures, raises, run, sessions, until
 
 
 def test_close_leaves_a_lock_to_the_block_of_another_thread() -> None:
@@ -75,12 +76,24 @@ async def test_close_leaves_a_lock_to_a_task_that_cleans_up() -> None:
     assert counts("leader") == (0, 0)
 
 
-def test_close_releases_the_lock_of_a_block_that_never_stops() -> None:
-    client = lockd.Client(ttl=TTL)
-    lockd._core.CLOSE_GRACE = 1
+def test_close_leaves_a_lock_to_its_block_however_long_that_runs() -> None:
+    client, now = lockd.Client(ttl=4), lockd._core.now
     with raises(lockd.LockLost, "closed"), client.lock("leader"):
         client.close()
-        eventually(lambda: sessions() == 0)
+        lockd._core.now = lambda: now() + 3600  # any limit of the close has passed; the lease has its own clock
+        time.sleep(6)
+        assert counts("leader") == (1, 0)
+    assert counts("leader") == (0, 0)
+    eventually(lambda: sessions() == 0 and threading.active_count() == 1)
+
+
+def test_close_releases_the_lock_of_a_block_that_was_dropped() -> None:
+    client, warnings = lockd.Client(ttl=TTL), collect_warnings()
+    lock = client.lock("leader", keep_on_failure=600).__enter__()
+    client.close()
+    del lock
+    eventually(lambda: sessions() == 0 and warnings)
+    assert failures("leader") == ["released without a claim of success"]
 
 
 def test_close_inside_nested_blocks_leaves_each_its_lock() -> None:
