@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import functools
-import inspect
 import math
 import sys
 from typing import TYPE_CHECKING, Any, Coroutine, Generator, NoReturn, cast
@@ -12,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Coroutine, Generator, NoReturn, cast
 from ._base import DECORATOR_ADVICE, F, _BaseClient, _BaseLock
 from ._core import Core, Ticket
 from ._errors import Error
+from ._lazy import is_async, refuse_generator_function, refuse_lazy_result
 from ._loop import wake
 from ._options import Request, name
 from ._outcome import CANCELLED, SUCCESS, UNCLAIMED
@@ -234,12 +234,15 @@ class AsyncClient(_BaseClient[PendingLock]):
         return PendingLock(self, request)
 
     def _decorate(self, function: F, request: Request) -> F:
-        if not inspect.iscoroutinefunction(function):
+        refuse_generator_function(function)
+        if not is_async(function):
             raise TypeError("lockd.AsyncClient decorates only async functions; use lockd.Client, or lock inside it")
 
         @functools.wraps(function)
         async def call_locked(*args: Any, **kwargs: Any) -> Any:
             async with self._acquire(request):
-                return await function(*args, **kwargs)
+                result = await function(*args, **kwargs)
+                refuse_lazy_result(result)
+            return result
 
         return cast(F, call_locked)

@@ -92,6 +92,9 @@ class _BaseClient(Generic[L]):
         """Returns a decorator that holds the lock during each call of a function.
 
         The options are those of `lock`, except `any` and `where`: the function could not tell which references it has.
+
+        The work must be done when the function returns. The decorator raises TypeError for a generator function.
+        A call raises it, and records a failure, if it returns an iterator, a coroutine or an unfinished future.
         """
         request = for_refs(refs, shared, tree, limit, None, through, None, wait, reason, run_id, latest, min_hold,
                            first, keep_on_failure, outer_run_id, until_success)

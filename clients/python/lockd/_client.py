@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 import functools
-import inspect
 import math
 from typing import TYPE_CHECKING, Any, Generator, NoReturn, cast
 
 from ._base import DECORATOR_ADVICE, F, _BaseClient, _BaseLock
 from ._cluster import now
 from ._core import Ticket
+from ._lazy import is_async, refuse_generator_function, refuse_lazy_result
 from ._options import Request, name
 from ._outcome import CANCELLED, SUCCESS, UNCLAIMED
 from ._query import Holder
 from ._worker import CLOCK_TICK, Stuck, calling_thread, closed_gate, worker
 
 ASYNC_ADVICE = "lockd.Client blocks: use `with`, or lockd.AsyncClient"
-GENERATOR_ADVICE = "a generator runs after its call has returned; lock inside it"
 
 
 class Lock(_BaseLock):
@@ -162,26 +161,15 @@ class Client(_BaseClient[Lock]):
             raise
 
     def _decorate(self, function: F, request: Request) -> F:
-        if inspect.iscoroutinefunction(function):
+        refuse_generator_function(function)
+        if is_async(function):
             raise TypeError("use lockd.AsyncClient to decorate an async function")
-        if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
-            raise TypeError(GENERATOR_ADVICE)
-
-        inner = inspect.unwrap(function)  # below contextmanager, for example
-        wraps_generator = inspect.isgeneratorfunction(inner) or inspect.isasyncgenfunction(inner)
 
         @functools.wraps(function)
         def call_locked(*args: Any, **kwargs: Any) -> Any:
-            with self._acquire(request) as lock:
+            with self._acquire(request):
                 result = function(*args, **kwargs)
-                if inspect.iscoroutine(result):
-                    result.close()
-                    lock.abandon()
-                    raise TypeError("the function returned a coroutine, which would run without the lock")
-                body = getattr(result, "gen", result) if wraps_generator else None
-                if inspect.isgenerator(body) or inspect.isasyncgen(body):
-                    lock.abandon()
-                    raise TypeError(GENERATOR_ADVICE)
+                refuse_lazy_result(result)
             return result
 
         return cast(F, call_locked)
