@@ -73,7 +73,6 @@ func TestNodeCasesWithoutFaults(t *testing.T) {
 	for _, name := range []string{
 		"bothForms", "cleanUpByHand", "missingAwait", "plainUsing", "inspection", "extraKeys", "manyHolders",
 		"sharedWithLimit1", "closeBesideBlocks", "closeInsideABlock", "closeBesideNestedBlocks",
-		"timeoutDuringABlock",
 	} {
 		t.Run(name, func(t *testing.T) {
 			x := nodeTrial(t, name)

@@ -73,8 +73,8 @@ export class Client {
   }
 
   /**
-   * Is lock for the time of work, whose result it returns. If work throws, the lock is released with that
-   * failure, as by Lock.fail, and the error goes on.
+   * Is lock for the time of work, whose result it returns. If work returns, that is a success, unless options.signal
+   * has aborted. If work throws, the lock is released with that failure, as by Lock.fail, and the error goes on.
    */
   async withLock<T>(refs: string | string[], options: LockOptions, work: (lock: Lock) => T): Promise<Awaited<T>> {
     const lock = await this.lock(refs, options);
@@ -110,8 +110,8 @@ export class Client {
   }
 
   /**
-   * Releases the client's locks, which count as lost from now on. Calls that wait, and all later ones,
-   * reject with LockdError. It never rejects, and may be called again.
+   * Releases the client's locks as Lock.release does. They count as lost from now on. Calls that wait, and all later
+   * ones, reject with LockdError. It never rejects, and may be called again.
    *
    * A running block of withLock or `await using` keeps its lock until it is left, for 60 s at most. close waits
    * up to 2 s for that, and then warns.
@@ -121,7 +121,7 @@ export class Client {
       // The locks' listeners run below, and must find the client closed.
       this.#closed = inForeground(Promise.resolve().then(() => this.#drain()));
       for (const cancel of this.#calls.keys()) cancel.abort(new LockdError("the client is closed"));
-      for (const lock of this.#locks) lock.lose("its client was closed");
+      for (const lock of this.#locks) lock.noteClose();
     }
     return this.#closed;
   }
@@ -164,7 +164,7 @@ export class Client {
       if (key !== Symbol.dispose && key !== Symbol.asyncDispose) return Reflect.get(target, key, receiver);
       const error = new TypeError(`an await is missing: write "await using lock = await client.${name}(...)"`);
       cancel.abort(error);
-      result.then((lock) => (lock instanceof Lock ? lock.end() : undefined), () => {});
+      result.then((lock) => (lock instanceof Lock ? lock.abandon() : undefined)).catch(() => {});
       throw error;
     };
     // Jest and util.inspect would call a getter, but they cannot find these keys in a proxy.

@@ -3,7 +3,7 @@ import { Cancellation } from "./cancellation.js";
 import { inForeground, now } from "./clock.js";
 import type { Cluster } from "./cluster.js";
 import { Deadline } from "./deadline.js";
-import { LockLost, Refused, Unavailable } from "./errors.js";
+import { LockdError, LockLost, Refused, Unavailable } from "./errors.js";
 import type { Json } from "./json.js";
 import { recall } from "./recall.js";
 import { failureText, sendRelease } from "./release.js";
@@ -17,7 +17,7 @@ import { watchLock } from "./watch.js";
 const RELEASE_WAIT_MS = 5000;
 /** How long after its wait the cluster refuses a request, unless a new leader has begun the wait again. */
 const WAIT_SLACK_MS = 1000;
-const NOT_RELEASED = "its block ended without lock.release()";
+const UNCLAIMED = "released without a claim of success";
 /** After these refusals, no copy of the request can be granted. */
 const FINAL_CODES = [
   "occupied", "deadlock", "already_waiting", "limit_mismatch", "superseded", "no_match", "invalid_request", "forbidden",
@@ -28,8 +28,9 @@ type Phase = "waiting" | "held" | "releasing" | "done";
 
 /** It is decided once, when the release begins. */
 interface Outcome {
-  kind: "success" | "failure" | "cancelled" | "never delivered";
-  /** The text of the program's error. */
+  /** "unfinished" is neither a success nor a failure. */
+  kind: "success" | "failure" | "unfinished" | "never delivered";
+  /** The text for the history and the next holder. */
   failure?: string;
 }
 
@@ -75,6 +76,9 @@ export class Hold {
   #phase: Phase = "waiting";
   /** A loss is never undone, and rules out a success. */
   #loss?: LockLost;
+  /** The only cause of the loss is that the client was closed, so the cluster still has the hold. */
+  #isOnlyClosed = false;
+  #outcome?: Outcome;
   /** The fields of the acquire, other than its names. */
   #fields: Json = {};
   /** It resolves when the phase is "done", or earlier if the release continues in the background. */
@@ -136,36 +140,30 @@ export class Hold {
     if (this.#phase === "held") dropped.register(lock, this, this);
   }
 
-  release(): Promise<void> {
-    return this.endOrThrow({ kind: "success" });
+  /** Claims a success. It rejects if the lock was lost, or if an earlier release has decided another outcome. */
+  async succeed(): Promise<void> {
+    await this.endOrThrow({ kind: "success" });
+    if (this.#outcome?.kind === "success") return;
+    throw new LockdError(`no success is recorded for ${this.names}, because the lock was already released`);
   }
 
   fail(error: unknown): Promise<void> {
     return this.endOrThrow(this.#outcomeOfError(error));
   }
 
-  /** Is release for a block that has returned. */
+  /** Releases the lock of a block that returned. A cancelled block may have stopped early, so it claims nothing. */
   finishBlock(): Promise<void> {
-    this.#session.hasLease();
-    if (this.#isCancelled) this.#warnOfNoSuccess("the signal of its call has aborted");
-    return this.endOrThrow(this.#outcomeOfReturn());
-  }
-
-  /** Call it before the release of a block that records no success, and ends without an error. */
-  #warnOfNoSuccess(why: string): void {
-    if (!this.#fields.until_success || this.#hasReleaseBegun || this.#loss) return;
-    process.emitWarning(`lockd: no success is recorded for ${this.names}, because ${why}`);
+    return this.endOrThrow(this.callerSignal?.aborted ? undefined : { kind: "success" });
   }
 
   /** Is end, but rejects if the lock was lost. */
   async endOrThrow(outcome?: Outcome): Promise<void> {
-    this.#session.hasLease();
     await this.end(outcome);
     if (this.#loss) throw this.#loss;
   }
 
   #outcomeOfError(error: unknown): Outcome {
-    let isCancelled = this.#isCancelled;
+    let isCancelled = Boolean(this.callerSignal?.aborted) && !isTimeout(this.callerSignal?.reason);
     let failure = "failed";
     try {
       isCancelled ||= isAbort(error as Error);
@@ -173,23 +171,30 @@ export class Hold {
     } catch {
       // A getter of the error has thrown. The lock must still be released.
     }
-    return { kind: isCancelled ? "cancelled" : "failure", failure };
+    return { kind: isCancelled ? "unfinished" : "failure", failure };
   }
 
-  /** A block may have returned early because it was cancelled. */
-  #outcomeOfReturn(): Outcome {
-    // A retry after the run's own failure or loss lifts the kept hold, whatever its signal does (docs/CLIENTS.md).
-    const isPlainRetry = !this.#fields.until_success && (this.previousFailure ?? this.previous)?.run_id === this.runId;
-    return { kind: this.#isCancelled && !isPlainRetry ? "cancelled" : "success" };
+  /** Returns the outcome of a release. `stated` is missing if the program has not said how its work ended. */
+  #decideOutcome(stated?: Outcome): Outcome {
+    if (this.#phase !== "held") return { kind: "never delivered" };
+    if (!this.#loss) return stated ?? this.#unclaimed();
+    const isUnclaimed = !stated || stated.kind === "success";
+    if (this.#isOnlyClosed && isUnclaimed) return this.#unclaimed();
+    const ofLoss = this.#fields.keep_on_failure ? failureText(this.#loss) : undefined;
+    return { kind: "unfinished", failure: stated?.failure ?? ofLoss };
+  }
+
+  /** Returns the outcome of a release without a claim of success, and warns if that is a failure. */
+  #unclaimed(): Outcome {
+    const needsOutcome = this.#fields.until_success || this.#fields.keep_on_failure;
+    if (!needsOutcome) return { kind: "unfinished" };
+    const advice = "call lock.succeed() when the work has succeeded";
+    process.emitWarning(`lockd: ${this.names} was ${UNCLAIMED}, which counts as a failure; ${advice}`);
+    return { kind: "failure", failure: UNCLAIMED };
   }
 
   get #hasReleaseBegun(): boolean {
     return this.#phase === "releasing" || this.#phase === "done";
-  }
-
-  /** A timeout does not count, because it may be meant for the waiting alone. */
-  get #isCancelled(): boolean {
-    return Boolean(this.callerSignal?.aborted) && !isTimeout(this.callerSignal?.reason);
   }
 
   /** Notes that a block works under the lock, and will release it. */
@@ -212,15 +217,6 @@ export class Hold {
     } else {
       void this.end();
     }
-  }
-
-  /** Is end for a block that cannot tell whether it has failed. */
-  leaveBlock(): Promise<void> {
-    this.#session.hasLease();
-    const needsRelease = this.#fields.keep_on_failure || this.#fields.until_success;
-    if (!needsRelease) return this.end(this.#outcomeOfReturn());
-    this.#warnOfNoSuccess(NOT_RELEASED);
-    return this.end(this.#outcomeOfError(NOT_RELEASED));
   }
 
   get loss(): LockLost | undefined {
@@ -289,22 +285,41 @@ export class Hold {
     if (!this.#hasReleaseBegun) this.#noteLoss(why);
   }
 
+  /** Tells the work to stop because the client is closed. The lock stays held until its release. */
+  noteClose(): void {
+    this.#session.hasLease();
+    if (this.#hasReleaseBegun || this.#loss) return;
+    this.#isOnlyClosed = true;
+    this.#stopWork("its client was closed");
+  }
+
   #noteLoss(why = "it was broken or taken over, or its session has ended"): void {
+    this.#isOnlyClosed = false;
+    this.#stopWork(why);
+  }
+
+  #stopWork(why: string): void {
     this.#loss ??= new LockLost(`${this.names || "the place in the queue"} is lost: ${why}`);
     this.#stopped.abort(this.#loss);
   }
 
-  /** Begins the release, unless it has begun. Only the release of a held lock keeps the process alive. */
-  end(outcome: Outcome = { kind: "cancelled" }): Promise<void> {
+  /**
+   * Begins the release, unless it has begun. Without `stated`, the release is unclaimed. Only the release of a held
+   * lock keeps the process alive.
+   */
+  end(stated?: Outcome): Promise<void> {
+    this.#session.hasLease();
     if (this.#hasReleaseBegun) return this.#ended;
     const wasHeld = this.#phase === "held";
+    const outcome = this.#decideOutcome(stated);
+    this.#outcome = outcome;
     this.#phase = "releasing";
     this.#ended = new Promise<void>((resolve) => {
       const timer = setTimeout(resolve, RELEASE_WAIT_MS);
       if (!wasHeld) timer.unref();
       // A caller whose acquire has failed or was aborted does not wait longer.
       const onProgress = wasHeld ? () => void timer.refresh() : undefined;
-      this.#claim.ended = this.#giveBack(wasHeld ? outcome : { kind: "never delivered" }, onProgress).then(() => {
+      this.#claim.ended = this.#giveBack(outcome, onProgress).then(() => {
         this.#phase = "done";
         clearTimeout(timer);
         removeClaim(this.#claim);
@@ -369,13 +384,12 @@ export class Hold {
 
   #releaseBody({ kind, failure }: Outcome): Json {
     const gives = [...this.tokens].map(([ref, token]) => ("key" in this.#names ? { key: ref, token } : { ref, token }));
-    if (this.#loss && this.#fields.keep_on_failure) failure ??= failureText(this.#loss);
     return {
       run_id: this.runId,
       session: this.#session.id,
       seq: 3,
       failure,
-      unfinished: kind === "cancelled" || this.#loss ? true : undefined,
+      unfinished: kind === "unfinished" ? true : undefined,
       ...(gives.length === 1 ? gives[0] : { refs: gives }),
     };
   }

@@ -11,7 +11,10 @@ const isCompiledUsing = (stack = "") => /\b(__addDisposableResource|__using)\b/.
 
 const USING_ADVICE = 'a release must be awaited: write "await using lock = await client.lock(...)"';
 
-/** A lock that Client has acquired. Declare it with `await using`, or call release. */
+/**
+ * A lock that Client has acquired. Declare it with `await using`, or call release, and call succeed when the work has
+ * succeeded. The first release decides the outcome, and later ones change nothing.
+ */
 export class Lock {
   readonly runId: string;
   /** The fencing token of each name. */
@@ -28,12 +31,13 @@ export class Lock {
   readonly labelsOf: Map<string, Record<string, string>>;
   /** An earlier holder, if its hold expired or was broken. It may have left its work half done. */
   previous?: { run_id: string; end: string };
-  /** An earlier holder, if its work has failed. */
+  /** An earlier holder, if its work has failed, it has crashed or its hold was broken. `previous` says which. */
   previousFailure?: { run_id: string; failure: string };
 
   readonly #hold: Hold;
   #hasThrown = false;
   #isEntered = false;
+  #hasClaimed = false;
 
   /** @internal */
   constructor(hold: Hold) {
@@ -64,9 +68,21 @@ export class Lock {
     throw error;
   }
 
-  /** Releases the lock after a success. It rejects with LockLost if the lock was not held until now. */
+  /**
+   * Releases the lock, and records a success. It rejects with LockLost if the lock was not held until now, and with
+   * LockdError if it was already released in another way.
+   */
+  succeed(): Promise<void> {
+    this.#hasClaimed = true;
+    return this.#hold.succeed();
+  }
+
+  /**
+   * Releases the lock without a claim of success. With untilSuccess or keepOnFailureMs, that counts as a failure.
+   * It rejects with LockLost if the lock was not held until now, but never after a call of succeed.
+   */
   release(): Promise<void> {
-    return this.#hold.release();
+    return this.#hasClaimed ? this.#hold.end() : this.#hold.endOrThrow();
   }
 
   /**
@@ -77,9 +93,9 @@ export class Lock {
     return this.#hold.fail(error);
   }
 
-  /** Is release for work that has neither succeeded nor failed. */
+  /** Is release for work that has neither succeeded nor failed, even with untilSuccess or keepOnFailureMs. */
   abandon(): Promise<void> {
-    return this.#hold.endOrThrow();
+    return this.#hold.endOrThrow({ kind: "unfinished" });
   }
 
   /** @internal */
@@ -92,22 +108,17 @@ export class Lock {
     this.#hold.enterBlock();
   }
 
-  /** @internal */
-  end(): Promise<void> {
-    return this.#hold.end();
-  }
-
   /**
    * @internal Without this, a plain `using` would throw and keep the lock. Node.js's own `using` cannot be
    * told from a library that inspects the lock, so its block runs, and the release follows in the background.
    */
   get [Symbol.dispose](): () => void {
     if (isCompiledUsing(new Error().stack)) {
-      if (!this.#isEntered) void this.end();
+      if (!this.#isEntered) void this.#hold.end();
       throw new TypeError(USING_ADVICE);
     }
     return () => {
-      void this.#hold.leaveBlock();
+      void this.#hold.end();
       process.emitWarning(`lockd: ${USING_ADVICE}`);
       if (this.#hold.loss && !this.#hasThrown) throw this.#hold.loss;
     };
@@ -122,14 +133,13 @@ export class Lock {
 
   /** Keeps a block from running under a lock that is gone, or that another block will release. */
   #enter(): void {
-    if (this.#hold.stopError && !this.#isEntered) void this.end(); // no block will do it
+    if (this.#hold.stopError && !this.#isEntered) void this.#hold.end(); // no block will do it
     this.check();
     if (this.#isEntered) throw new LockdError("another block is using this lock; call client.lock for each block");
     this.#isEntered = true;
   }
 
   #dispose(): Promise<void> {
-    const ended = this.#hold.leaveBlock();
-    return this.#hasThrown ? ended : this.#hold.endOrThrow();
+    return this.#hasThrown ? this.#hold.end() : this.release();
   }
 }

@@ -29,7 +29,7 @@ export interface ClientOptions {
 export interface AcquireOptions {
   /** Limits the waiting; 0 only tries. The default is no limit. In an outage, the call fails 3 s later. */
   waitMs?: number;
-  /** Ends the waiting. It releases no lock, but a block that it has cancelled is no success (rule 29). */
+  /** Ends the waiting. It releases no lock, but withLock claims no success once it has aborted (rule 29). */
   signal?: AbortSignal;
   /** Is shown to users who ask who holds the lock. */
   reason?: string;
@@ -45,15 +45,15 @@ export interface AcquireOptions {
   /** Keeps the lock closed for so long after the grant, even if it is released (rule 20). */
   minHoldMs?: number;
   /**
-   * Applies minHoldMs only after a success (rule 29), so the work must be safe to repeat. As with keepOnFailureMs,
-   * a block of `await using` counts as failed unless it calls release.
+   * Applies minHoldMs only after a success (rule 29), so the work must be safe to repeat. A release without a claim
+   * of success counts as a failure. Lock.succeed claims a success, and so does the return of withLock's function.
    */
   untilSuccess?: boolean;
   /** Goes ahead of the waiting requests (rule 23). It needs a reason and the rule break. */
   first?: boolean;
   /**
-   * Keeps the lock for so long after Lock.fail, or after its session has expired (rule 24). `await using` cannot
-   * see an exception, so such a lock counts as failed unless its block calls release. withLock sees exceptions.
+   * Keeps the lock for so long after a failure, or after its session has expired (rule 24). As with untilSuccess,
+   * a release without a claim of success counts as a failure.
    */
   keepOnFailureMs?: number;
 }

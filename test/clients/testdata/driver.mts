@@ -127,6 +127,10 @@ const steps = {
     await locks.get(step.Lock)!.release();
     return "released";
   },
+  async succeed(step: Step): Promise<string> {
+    await locks.get(step.Lock)!.succeed();
+    return "released";
+  },
   async fail(step: Step): Promise<string> {
     const failure = new Error("no space\n\tleft " + "é".repeat(300));
     return clientOf(step).withLock(step.Names, values(step.Options), () => Promise.reject(failure)).catch((error) => {

@@ -112,15 +112,6 @@ const cases = {
     assert.deepEqual(await observer.holders("outer"), []);
   },
 
-  async timeoutDuringABlock() {
-    const [client, cancel] = [new Client(LONG), new AbortController()];
-    process.on("warning", assert.ifError);
-    const job = { waitMs: 0, minHoldMs: 3_600_000, untilSuccess: true };
-    const timeOut = () => cancel.abort(new DOMException("too late", "TimeoutError"));
-    await client.withLock("job", { ...job, signal: cancel.signal }, timeOut);
-    await assert.rejects(client.lock("job", job), /min-hold/);
-  },
-
   async inspection() {
     const pending = new Client(LONG).lock("prod/db");
     inspect(pending, { showHidden: true, getters: true });

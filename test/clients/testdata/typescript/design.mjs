@@ -76,7 +76,10 @@ const cases = {
   async freesLocks() {
     const [client, { signal }] = [new Client(LONG), new AbortController()];
     process.on("warning", assert.ifError);
-    const ways = [(l) => l.release(), (l) => l.fail(new Error()), (l) => l.abandon(), (l) => l[Symbol.asyncDispose]()];
+    const ways = [
+      (l) => l.succeed(), (l) => l.release(), (l) => l.fail(new Error()), (l) => l.abandon(),
+      (l) => l[Symbol.asyncDispose](),
+    ];
     const weak = await times(CROWD, async (i) => {
       const lock = await client.lock(`a/${i}`, { signal });
       const parts = [lock, lock.tokens, lock.signal].map((part) => new WeakRef(part));

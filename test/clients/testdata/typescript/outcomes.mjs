@@ -1,0 +1,109 @@
+// Checks what a node records for the ways in which work can stop. It runs the case that the first argument names, and
+// prints "ok". LOCKD_ADDR is one node without authentication.
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Client, LockLost } from "lockd";
+
+const LONG = { ttlMs: 300_000 };
+/** With these options, a success blocks the name, a failure keeps the lock, and anything else frees it. */
+const JOB = { waitMs: 0, minHoldMs: 3_600_000, untilSuccess: true, keepOnFailureMs: 600_000 };
+const UNCLAIMED = "released without a claim of success";
+
+const client = new Client(LONG);
+const observer = new Client(LONG);
+/** @type {string[]} */
+const warnings = [];
+process.on("warning", ({ message }) => warnings.push(message));
+
+/** @type {(path: string, body?: object) => Promise<any>} */
+async function askNode(path, body) {
+  const post = body && { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) };
+  const response = await fetch(process.env.LOCKD_ADDR + path, post);
+  assert(response.ok, `${path}: ${response.status}`);
+  return response.json();
+}
+
+/** @type {(ref: string) => Promise<string | undefined>} */
+const keptFailure = async (ref) => (await observer.holders(ref))[0]?.failure;
+
+/** @type {(ref: string) => Promise<void>} */
+const wantSuccess = (ref) => assert.rejects(observer.lock(ref, JOB), /min-hold/);
+
+/** @type {Record<string, () => Promise<void>>} */
+const cases = {
+  async usingNeedsAClaim() {
+    const run = async (ref, work) => {
+      await using lock = await client.lock(ref, JOB);
+      await work();
+      await lock.succeed();
+    };
+    await run("good", () => {});
+    await wantSuccess("good");
+    assert.deepEqual(warnings, []);
+    await assert.rejects(run("bad", () => assert.fail("no space")), /no space/);
+    assert.equal(await keptFailure("bad"), UNCLAIMED);
+    assert.equal(warnings.length, 1);
+  },
+
+  async firstReleaseInABlockDecides() {
+    await client.withLock("released", JOB, (lock) => lock.release());
+    assert.equal(await keptFailure("released"), UNCLAIMED);
+    const cancel = new AbortController();
+    await client.withLock("claimed", { ...JOB, signal: cancel.signal }, async (lock) => {
+      cancel.abort();
+      await lock.succeed();
+      await lock.succeed();
+    });
+    await wantSuccess("claimed");
+    assert.equal(warnings.length, 1);
+  },
+
+  async timeoutDuringABlock() {
+    const cancel = new AbortController();
+    const timeOut = () => cancel.abort(new DOMException("too late", "TimeoutError"));
+    await client.withLock("job", { ...JOB, signal: cancel.signal }, timeOut);
+    assert.equal(await keptFailure("job"), UNCLAIMED);
+  },
+
+  async claimOfALostLockThrowsOnce() {
+    const run = async () => {
+      await using lock = await client.lock("job", JOB);
+      const lost = once(lock.signal, "abort");
+      await askNode("/v1/locks/break", { ref: "job", token: lock.token, reason: "test" });
+      await lost;
+      await lock.succeed().finally(() => lock.release().catch(assert.ifError));
+    };
+    await assert.rejects(run(), LockLost);
+    assert.deepEqual(warnings, []);
+  },
+
+  async blockReturnsAfterClose() {
+    await assert.rejects(client.withLock("job", JOB, () => void client.close()), LockLost);
+    assert.equal(await keptFailure("job"), UNCLAIMED);
+    assert.equal(warnings.length, 1);
+  },
+
+  // The hold of "job" is intact, but the lock as a whole is lost.
+  async breakAfterClose() {
+    const short = new Client({ ttlMs: 6000 });
+    const running = short.withLock(["job", "broken"], { ...JOB, keepOnFailureMs: undefined }, async (lock) => {
+      await short.close();
+      await askNode("/v1/locks/break", { ref: "broken", token: lock.tokens.get("broken"), reason: "test" });
+      await sleep(4000); // two keepalives
+    });
+    await assert.rejects(running, LockLost);
+    assert.doesNotMatch(warnings.join(), /succeed/);
+  },
+
+  async missingAwaitRecordsNothing() {
+    const pending = client.lock("job", JOB);
+    await pending;
+    assert.throws(() => pending[Symbol.asyncDispose], /an await is missing/);
+    await (await observer.lock("job", { waitMs: 10_000 })).release();
+    assert.deepEqual(warnings, []);
+  },
+};
+
+await cases[process.argv[2]]();
+console.log("ok");
