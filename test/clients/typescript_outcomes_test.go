@@ -10,13 +10,13 @@ import (
 )
 
 // runOutcomeCase runs a case of outcomes.mjs against a new node. The program must exit by itself.
-func runOutcomeCase(t *testing.T, name string) *trial {
+func runOutcomeCase(t *testing.T, args ...string) *trial {
 	needDrivers(t)
 	t.Parallel()
 	x := &trial{T: t, Cluster: real.New(t, binaries, 1)}
 	x.StartAll()
 	x.connect(client.Config{PlainHTTP: true})
-	out := x.shell(filepath.Join(drivers, nodeProject), `timeout 120 node --no-warnings outcomes.mjs "$1"`, name)
+	out := x.shell(filepath.Join(drivers, nodeProject), `timeout 120 node --no-warnings outcomes.mjs "$@"`, args...)
 	if !strings.HasSuffix(out, "ok\n") {
 		t.Error(out)
 	}
@@ -31,4 +31,13 @@ func TestNodeRecordsOnlyAClaimedSuccess(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) { runOutcomeCase(t, name) })
 	}
+}
+
+// The block outlasts its TTL, and in the long form a minute.
+func TestNodeRenewsTheLockOfABlockAfterClose(t *testing.T) {
+	runOutcomeCase(t, "blockOutlastsClose", real.ByLength("65", "5"))
+}
+
+func TestNodeExitsAfterCloseAlthoughABlockNeverEnds(t *testing.T) {
+	runOutcomeCase(t, "blockNeverEndsAfterClose").wantKept(name, unclaimed)
 }

@@ -26,8 +26,6 @@ const AFTER_REFUSAL_MS = 1000;
 const MAX_RESERVING = 4;
 /** How long close waits for running blocks. It is short, because a block may be the caller. */
 const CLOSE_WAIT_MS = 2000;
-/** How long those blocks keep their locks. */
-const CLOSE_GRACE_MS = 60_000;
 
 /** Returns 80 random bits. Unlike randomBytes, randomInt draws from a buffer. */
 function newRunId(): string {
@@ -113,8 +111,8 @@ export class Client {
    * Releases the client's locks as Lock.release does. They count as lost from now on. Calls that wait, and all later
    * ones, reject with LockdError. It never rejects, and may be called again.
    *
-   * A running block of withLock or `await using` keeps its lock until it is left, for 60 s at most. close waits
-   * up to 2 s for that, and then warns.
+   * A running block of withLock or `await using` keeps its lock until it is left, and the client keeps renewing it.
+   * close waits up to 2 s for that, and then warns.
    */
   close(): Promise<void> {
     if (!this.#closed) {
@@ -134,7 +132,9 @@ export class Client {
   async #drain(): Promise<void> {
     // A call ends its own lock, after it has warned the other locks of its run.
     const held = [...this.#locks].filter((lock) => lock.tokens.size > 0);
-    for (const lock of held) lock.endAfterBlock(CLOSE_GRACE_MS);
+    for (const lock of held) {
+      if (!lock.runningBlock) void lock.end();
+    }
     await waitAtMost(CLOSE_WAIT_MS, Promise.all(held.map((lock) => lock.runningBlock)));
     await Promise.allSettled(this.#calls.values());
     const running = held.filter((lock) => lock.runningBlock).map((lock) => lock.names).join(", ");

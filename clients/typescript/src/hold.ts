@@ -209,16 +209,6 @@ export class Hold {
     return this.#phase === "held" ? this.#block : undefined;
   }
 
-  /** Is end, but gives a running block up to graceMs to finish. */
-  endAfterBlock(graceMs: number): void {
-    if (this.runningBlock) {
-      const timer = setTimeout(() => void this.end(), graceMs).unref();
-      void this.runningBlock.then(() => clearTimeout(timer));
-    } else {
-      void this.end();
-    }
-  }
-
   get loss(): LockLost | undefined {
     return this.#loss;
   }

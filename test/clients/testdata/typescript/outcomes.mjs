@@ -103,6 +103,26 @@ const cases = {
     await (await observer.lock("job", { waitMs: 10_000 })).release();
     assert.deepEqual(warnings, []);
   },
+
+  // The second argument says for how many seconds the block runs after the close.
+  async blockOutlastsClose() {
+    const short = new Client({ ttlMs: 4000 });
+    const running = short.withLock("job", {}, async () => {
+      await short.close();
+      await sleep(Number(process.argv[3]) * 1000);
+      await assert.rejects(observer.lock("job", { waitMs: 0 }), { code: "occupied" });
+    });
+    await assert.rejects(running, LockLost);
+    assert.deepEqual(await observer.holders("job"), []);
+  },
+
+  async blockNeverEndsAfterClose() {
+    const entered = Promise.withResolvers();
+    void client.withLock("prod/db", JOB, () => new Promise(() => entered.resolve()));
+    await entered.promise;
+    await client.close();
+    assert.equal((await observer.holders("prod/db")).length, 1);
+  },
 };
 
 await cases[process.argv[2]]();
