@@ -20,6 +20,7 @@ import { hasSessions, Session } from "./session.js";
 import { TICK_MS } from "./stream.js";
 import { sleep } from "./timers.js";
 
+const DEFAULT_TTL_MS = 60_000;
 /** How long a refused call waits for the name of a tree, and for its session to be closed. */
 const AFTER_REFUSAL_MS = 1000;
 /** A call that has more others beside it opens its session with a log entry of its own. */
@@ -59,7 +60,8 @@ export class Client {
     this.#chooseCluster = clusterChooser(options);
     this.#timeoutMs = options.timeoutMs ?? undefined;
     const client = { name: printable(basename(process.argv[1] ?? "node")), host: printable(hostname()), pid: process.pid };
-    this.#newSession = { ttl: duration(options.ttlMs ?? 15_000), lock_delay: duration(options.lockDelayMs), client };
+    const ttl = duration(options.ttlMs ?? DEFAULT_TTL_MS);
+    this.#newSession = { ttl, lock_delay: duration(options.lockDelayMs), client };
   }
 
   /**

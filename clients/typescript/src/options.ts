@@ -15,7 +15,7 @@ export interface ClientOptions {
   credentials?: string;
   /** The nodes' URLs. The default is LOCKD_ADDR, else those in the credentials, else the local cluster. */
   addresses?: string[];
-  /** How long the locks of a process stay after it has died, 1 s to 24 h. The default is 15 s. */
+  /** How long the locks of a process stay after it has died, 1 s to 24 h. The default is 1 minute. */
   ttlMs?: number;
   /** How long they stay closed after that, and after a break, up to 60 s. */
   lockDelayMs?: number;

@@ -14,6 +14,13 @@ import { clearTimeout, setInterval, sleep } from "./timers.js";
 const LATE_OPEN_MS = 1000;
 /** How long the first keepalive of a session that was slow to open waits for others. */
 const GATHER_MS = 100;
+/** A longer TTL lengthens only the lease, so it does not delay the news of a break or of a failed node. */
+const MAX_TIMING_BASE_MS = 15_000;
+
+/** Returns the time of which the keepalives' intervals and timeouts are fractions. */
+const timingBase = (ttlMs: number): number => Math.min(ttlMs, MAX_TIMING_BASE_MS);
+const keepaliveIntervalMs = (ttlMs: number): number => timingBase(ttlMs) / 3;
+const keepaliveAttemptMs = (ttlMs: number): number => Math.min(timingBase(ttlMs) / 4, ATTEMPT_MS);
 
 /** A session's lease, as the client counts it. */
 export class Session {
@@ -52,7 +59,7 @@ export class Session {
       try {
         const { body, sent } = await unlessAborted(opening, signal);
         if (body.reserved) return new Session(cluster, sender, body, now(), { ...settings, reserve: undefined });
-        if (now() < sent + body.ttl_ms / 3) return new Session(cluster, sender, body, sent);
+        if (now() < sent + keepaliveIntervalMs(body.ttl_ms)) return new Session(cluster, sender, body, sent);
         const renewedAt = await unlessAborted(beginLease(cluster, body, deadline), signal);
         if (renewedAt !== undefined) return new Session(cluster, sender, body, renewedAt);
       } catch (error) {
@@ -103,7 +110,7 @@ function beginLease(cluster: Cluster, opened: Json, deadline: Deadline): Promise
   let batch = gathering.get(cluster);
   if (!batch || batch.ids.length === MAX_BATCH) {
     const ids: string[] = [];
-    const options = { attemptMs: Math.min(opened.ttl_ms / 4, ATTEMPT_MS), isCommand: false, pool: "probes" } as const;
+    const options = { attemptMs: keepaliveAttemptMs(opened.ttl_ms), isCommand: false, pool: "probes" } as const;
     const answer = sleep(GATHER_MS).then(() => {
       if (gathering.get(cluster)?.ids === ids) gathering.delete(cluster);
       return cluster.call("POST", "/v1/sessions/keepalive", { ids }, options);
@@ -150,7 +157,7 @@ class Keeper {
     this.#cluster = cluster;
     this.#ttlMs = ttlMs;
     // A single timer for the end of a lease would stop while the machine is suspended.
-    this.#ticker = setInterval(() => this.#tick(), Math.min(ttlMs / 50, 250)).unref();
+    this.#ticker = setInterval(() => this.#tick(), Math.min(timingBase(ttlMs) / 50, 250)).unref();
     keepers.add(this);
     reserveFiles();
   }
@@ -169,7 +176,7 @@ class Keeper {
     const time = now();
     let isDue = false;
     for (const session of this.sessions) {
-      if (session.hasLease(time) && time >= session.renewedAt + this.#ttlMs / 3) isDue = true;
+      if (session.hasLease(time) && time >= session.renewedAt + keepaliveIntervalMs(this.#ttlMs)) isDue = true;
     }
     if (isDue && time >= this.#nextAt) void this.#renew();
   }
@@ -178,7 +185,7 @@ class Keeper {
   async #renew(): Promise<void> {
     this.#nextAt = Infinity;
     const all = [...this.sessions];
-    const attemptMs = Math.min(this.#ttlMs / 4, ATTEMPT_MS);
+    const attemptMs = keepaliveAttemptMs(this.#ttlMs);
     const options = { signal: this.#stopped, attemptMs, isCommand: false, pool: "keepalives" } as const;
     try {
       while (all.length > 0) {
@@ -193,6 +200,6 @@ class Keeper {
     } catch {
       // The next round tries again, until the leases are over.
     }
-    this.#nextAt = now() + Math.min(this.#ttlMs / 20, 1000);
+    this.#nextAt = now() + timingBase(this.#ttlMs) / 20;
   }
 }

@@ -171,8 +171,10 @@ const cases = {
     });
   },
 
-  // The next keepalive is far away, so only a stream can report the break.
+  // The client ignores the responses to its keepalives here, so only a stream can report the break.
   async reportedBreak() {
+    const { Session } = await import(new URL("session.js", import.meta.resolve("lockd")));
+    Session.prototype.noteKeepalive = () => {};
     const lock = await new Client(LONG).lock("prod/db");
     const lost = once(lock.signal, "abort");
     await awaitFault();
