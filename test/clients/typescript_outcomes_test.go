@@ -41,3 +41,10 @@ func TestNodeRenewsTheLockOfABlockAfterClose(t *testing.T) {
 func TestNodeExitsAfterCloseAlthoughABlockNeverEnds(t *testing.T) {
 	runOutcomeCase(t, "blockNeverEndsAfterClose").wantKept(name, unclaimed)
 }
+
+func TestNodeRefusesOnlyWorkThatEscapesItsBlock(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"generatorFunctions", "lazyResults", "finishedResults", "endedResponse"} {
+		t.Run(name, func(t *testing.T) { runOutcomeCase(t, name) })
+	}
+}

@@ -41,7 +41,7 @@ func TestNodeToolsCanUseThePackage(t *testing.T) {
 	tsc := filepath.Join(drivers, "typescript/node_modules/.bin/tsc")
 	for name, tool := range map[string]struct{ script, want string }{
 		"Jest": {`node_modules/.bin/jest --detectOpenHandles --testMatch '**/*.test.cjs'`, "3 passed, 3 total"},
-		"tsc":  {`"$1" --module commonjs commonjs.ts; node commonjs.js`, "1 compiled\n"},
+		"tsc":  {`"$1" --noEmit types.ts; "$1" --module commonjs commonjs.ts; node commonjs.js`, "1 compiled\n"},
 		"esbuild": {`node_modules/.bin/esbuild bundled.mts --bundle --platform=node --format=esm --target=node26 \
 			--supported:using=false | node --input-type=module`, "inside true\nlost true\nadvice true\nadvice true\n"},
 	} {

@@ -10,6 +10,7 @@ import { isRefused, LockdError, LockLost, Refused, Unavailable } from "./errors.
 import { Hold } from "./hold.js";
 import { type Holder, readHolders } from "./holders.js";
 import type { Json } from "./json.js";
+import { type NoGenerator, refuseGeneratorFunction, refuseUnfinishedWork } from "./lazy.js";
 import { Lock } from "./lock.js";
 import { checkName, checkOptions, MAX_WAIT_MS, refFields } from "./options.js";
 import type { AcquireOptions, Call, ClientOptions, KeyOptions, LockOptions, QueryOptions } from "./options.js";
@@ -75,14 +76,22 @@ export class Client {
   /**
    * Is lock for the time of work, whose result it returns. If work returns, that is a success, unless options.signal
    * has aborted. If work throws, the lock is released with that failure, as by Lock.fail, and the error goes on.
+   *
+   * The work must be finished when it returns. A generator function is refused with a TypeError before anything is
+   * locked. If work returns an iterator, an open stream or an array of pending promises, that TypeError is its failure.
    */
-  async withLock<T>(refs: string | string[], options: LockOptions, work: (lock: Lock) => T): Promise<Awaited<T>> {
+  async withLock<T, Step = never>(
+    refs: string | string[], options: LockOptions,
+    work: ((lock: Lock) => T | { throw(error: never): Step }) & NoGenerator<Step>,
+  ): Promise<Awaited<T>> {
+    refuseGeneratorFunction(work);
     const lock = await this.lock(refs, options);
     lock.enterBlock();
     let result: Awaited<T>;
     try {
       lock.check(); // the client may have been closed since the grant
-      result = await work(lock);
+      result = await (work(lock) as T);
+      await refuseUnfinishedWork(result);
     } catch (error) {
       await lock.fail(error).catch(() => {}); // the error of the work says more than a loss
       throw error;

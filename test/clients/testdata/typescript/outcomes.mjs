@@ -2,7 +2,11 @@
 // prints "ok". LOCKD_ADDR is one node without authentication.
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { createServer } from "node:http";
+import { PassThrough, Readable, Writable } from "node:stream";
+import { pipeline } from "node:stream/promises";
 import { setTimeout as sleep } from "node:timers/promises";
+import { runInNewContext } from "node:vm";
 import { Client, LockLost } from "lockd";
 
 const LONG = { ttlMs: 300_000 };
@@ -29,6 +33,9 @@ const keptFailure = async (ref) => (await observer.holders(ref))[0]?.failure;
 
 /** @type {(ref: string) => Promise<void>} */
 const wantSuccess = (ref) => assert.rejects(observer.lock(ref, JOB), /min-hold/);
+
+/** @type {() => Writable} */
+const slowSink = () => new Writable({ write: (_chunk, _encoding, done) => setTimeout(done, 50) });
 
 /** @type {Record<string, () => Promise<void>>} */
 const cases = {
@@ -69,7 +76,7 @@ const cases = {
   async claimOfALostLockThrowsOnce() {
     const run = async () => {
       await using lock = await client.lock("job", JOB);
-      const lost = once(lock.signal, "abort");
+      const lost = assert.rejects(sleep(60_000, null, { signal: lock.signal }), { name: "AbortError" });
       await askNode("/v1/locks/break", { ref: "job", token: lock.token, reason: "test" });
       await lost;
       await lock.succeed().finally(() => lock.release().catch(assert.ifError));
@@ -122,6 +129,81 @@ const cases = {
     await entered.promise;
     await client.close();
     assert.equal((await observer.holders("prod/db")).length, 1);
+  },
+
+  async generatorFunctions() {
+    await observer.lock("job"); // so a call that tried to lock would fail as occupied
+    const generators = [function* () {}, async function* () {}, runInNewContext("(function* () {})")];
+    for (const work of [...generators, ...generators.map((generator) => generator.bind(null))]) {
+      await assert.rejects(client.withLock("job", JOB, work), { name: "TypeError", message: /generator function/ });
+    }
+  },
+
+  async lazyResults() {
+    let starts = 0;
+    function* steps() {
+      yield starts++;
+    }
+    async function* asyncSteps() {
+      yield starts++;
+    }
+    const pending = () => [1, 2].map(async () => await sleep(50));
+    const lazy = [
+      [/a generator/, () => steps()],
+      [/a generator/, async () => steps()],
+      [/a generator/, () => [1].map(steps)],
+      [/an iterator/, () => [1].values().map(() => starts++)],
+      [/an async generator/, () => asyncSteps()],
+      [/iterable/, () => ({ [Symbol.asyncIterator]: asyncSteps })],
+      [/open stream/, () => Readable.from(steps())],
+      [/open stream/, () => ReadableStream.from(asyncSteps())],
+      [/open stream/, () => new PassThrough().pipe(slowSink())],
+      [/open stream/, () => slowSink().end("unflushed")],
+      [/still pending/, pending],
+      [/still pending/, async () => [Promise.resolve(), ...pending()]],
+      [/still pending/, () => [1, 2].map(pending)],
+      [/still pending/, () => new Set(pending())],
+      [/still pending/, () => new Map(pending().entries())],
+      [/still pending/, (lock) => [1, 2].map(async () => await sleep(60_000, null, { signal: lock.signal }))],
+      [/rejected promise/, () => [1, 2].map(async () => assert.fail("no space"))],
+      [/thenable/, () => [{ then: () => starts++ }]],
+    ];
+    for (const [i, [message, work]] of lazy.entries()) {
+      await assert.rejects(client.withLock(`job/${i}`, JOB, work), { name: "TypeError", message }, String(work));
+      assert.match(await keptFailure(`job/${i}`), message);
+    }
+    assert.equal(starts, 0);
+  },
+
+  async finishedResults() {
+    const cycle = [];
+    cycle.push(cycle);
+    const [source, sink, webStream] = [Readable.from(["a"]), slowSink(), ReadableStream.from([1])];
+    await pipeline(source, sink);
+    await Array.fromAsync(webStream);
+    const finished = [
+      undefined, null, 0, "text", [1, [2]], new Map([[1, {}]]), new Set([1]), Buffer.from("a"), cycle, () => {},
+      { next() {} }, { readable: true, writable: true }, new URLSearchParams("a=1"), source, sink, webStream,
+      [Promise.resolve(1)], runInNewContext("[Promise.resolve(1)]"), await Promise.allSettled([Promise.reject(1)]),
+    ];
+    for (const [i, value] of finished.entries()) {
+      assert.equal(await client.withLock(`job/${i}`, JOB, () => value), value);
+      await wantSuccess(`job/${i}`);
+    }
+    const all = () => Promise.all([1, 2].map((item) => sleep(10, item)));
+    assert.deepEqual(await client.withLock("all", JOB, all), [1, 2]);
+  },
+
+  // A handler such as `() => response.json(...)` of Express returns the response.
+  async endedResponse() {
+    const blocks = [];
+    await using server = createServer((_request, response) => {
+      blocks.push(client.withLock("job", JOB, () => response.end("done")));
+    });
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    await (await fetch(`http://127.0.0.1:${server.address().port}`)).text();
+    await Promise.all(blocks);
+    await wantSuccess("job");
   },
 };
 
