@@ -159,6 +159,10 @@ final class Driver {
                 lock.release();
                 yield "released";
             }
+            case "succeed" -> {
+                lock.succeed();
+                yield "released";
+            }
             case "abandon" -> {
                 lock.abandon();
                 yield "released";

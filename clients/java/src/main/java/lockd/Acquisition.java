@@ -49,7 +49,7 @@ final class Acquisition {
                 acquire(hold);
                 return hold;
             } catch (InterruptedException | RuntimeException | Error e) {
-                hold.cancel(); // in an outage, it goes on in the background
+                hold.endUndelivered(); // in an outage, it goes on in the background
                 if (e instanceof InterruptedException) {
                     hold.awaitEnd();
                     throw e;

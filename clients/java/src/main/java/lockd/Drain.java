@@ -10,11 +10,11 @@ final class Drain {
 
     /** Tells the holders, gives them {@code timeoutMs} to release, and waits until all is given back. */
     static void run(List<Hold> all, long timeoutMs) {
-        all.forEach(hold -> hold.lose("its client was closed"));
+        all.forEach(hold -> hold.loseByShutdown("its client was closed"));
         List<Hold> holds = all.stream().filter(hold -> !isCallers(hold)).toList();
         Threads.poll(() -> releaseUnused(holds), timeoutMs);
         for (Hold hold : unreleased(holds)) {
-            hold.end(Outcome.CANCELLED, OVERDUE);
+            hold.endUnclaimed();
             Log.warn("releasing " + hold.names() + ": " + OVERDUE);
         }
         Hold.awaitEnds(holds);
@@ -31,7 +31,7 @@ final class Drain {
             boolean interruptsOwner = hold.request().options().interruptOnLoss;
             boolean protectsWork = hold.session().isRenewed() && hold.users().mayWorkElsewhere(interruptsOwner);
             if (!protectsWork) {
-                hold.cancel();
+                hold.endUnclaimed();
             }
         }
         return unreleased(holds).isEmpty();

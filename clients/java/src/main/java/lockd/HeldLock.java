@@ -13,6 +13,10 @@ import java.util.concurrent.Future;
 /**
  * A lock that a {@link LockdClient} has acquired. Declare it in a try-with-resources statement. Any thread may use it.
  *
+ * <p>The first release decides the outcome of the work: {@link #succeed}, {@link #fail}, {@link #abandon}, or
+ * {@link #release} and {@link #close}, which claim nothing. Each of them waits for the cluster, even in an interrupted
+ * thread, until no node has worked on the release for 5 s.
+ *
  * <p>If the lock is lost, {@link #lost} completes, and {@link #token} and {@link #close} throw. The client also
  * interrupts the thread that acquired the lock, unless that has {@linkplain LockOptions.Builder#interruptOnLoss
  * declined}, or is itself closing the client, checking the lock or locking the name again in the same run.
@@ -20,7 +24,6 @@ import java.util.concurrent.Future;
 public final class HeldLock implements AutoCloseable {
     /** Stands in for the text of a failure that cannot be built. */
     private static final String FAILED = "failed";
-    private static final String NOT_RELEASED = "its block ended without lock.release()";
 
     private final Hold hold;
 
@@ -29,9 +32,10 @@ public final class HeldLock implements AutoCloseable {
         try {
             new DropWatch(this, hold).schedule();
         } catch (OutOfMemoryError e) {
-            hold.cancel();
+            hold.endUndelivered();
             throw e;
         }
+        hold.noteDelivery();
     }
 
     /**
@@ -118,29 +122,45 @@ public final class HeldLock implements AutoCloseable {
         return previous("previous", "end");
     }
 
-    /** {@return an earlier holder, with the text of its failure, if its work has failed} */
+    /**
+     * {@return an earlier holder, with the text of its failure, if it has failed, crashed or been broken}
+     * {@link #previous} tells a crash and a break from a failure that the holder has reported.
+     */
     public Optional<Previous> previousFailure() {
         return previous("previous_failure", "failure");
     }
 
     /**
-     * Releases the lock after successful work. It waits for the cluster, also in an interrupted thread, until no node
-     * has worked on the release for 5 s. A second release changes nothing.
+     * Releases the lock, and claims that the work has succeeded. The claim counts even in an interrupted thread.
+     *
+     * @throws LockLostException if the lock was lost, or was already released without a success
+     */
+    public void succeed() {
+        hold.release(Outcome.SUCCESS, null);
+        if (!hold.hasSucceeded()) {
+            throw new LockLostException(hold.names() + " was already released, so no success is recorded");
+        }
+    }
+
+    /**
+     * Releases the lock without a claim of success. That is neither a success nor a failure. With
+     * {@link LockOptions.Builder#untilSuccess} or {@link LockOptions.Builder#keepOnFailure}, it is a failure, and the
+     * client logs a warning. After another release, it changes nothing.
      *
      * @throws LockLostException if the lock was not held until now. If the loss has interrupted this thread, the
      *     exception replaces that interrupt.
      */
     public void release() {
-        hold.release(Outcome.SUCCESS, null);
+        hold.release(Outcome.UNCLAIMED, null);
     }
 
-    /** Is {@link #release} for work that has neither succeeded nor failed. */
+    /** Releases the lock after work that has neither succeeded nor failed, whatever the options are. */
     public void abandon() {
         hold.release(Outcome.CANCELLED, null);
     }
 
     /**
-     * Is {@link #release} for work that has failed. A lock with {@link LockOptions.Builder#keepOnFailure} is kept.
+     * Releases the lock after work that has failed. A lock with {@link LockOptions.Builder#keepOnFailure} is kept.
      * An interrupt or a cancellation does not count among the failures in a row of a resource.
      *
      * @param error the history of the lock and its next holder get its text, so it must contain no secret
@@ -148,7 +168,7 @@ public final class HeldLock implements AutoCloseable {
     public void fail(Throwable error) {
         Objects.requireNonNull(error);
         String text = FAILED;
-        boolean isCancelled = Thread.currentThread().isInterrupted();
+        boolean isCancelled = hold.isWorkInterrupted();
         try {
             text = error.toString();
             isCancelled |= isCancellation(error) || isCancellation(error.getCause());
@@ -161,43 +181,10 @@ public final class HeldLock implements AutoCloseable {
         return error instanceof InterruptedException || error instanceof CancellationException;
     }
 
-    /**
-     * Is {@link #release}. It cannot see an exception that leaves the block, so a lock with
-     * {@link LockOptions.Builder#keepOnFailure} or {@link LockOptions.Builder#untilSuccess} counts as failed unless
-     * the block has called release. The block of an interrupted thread is no success.
-     */
+    /** Is {@link #release}. To record a success, call {@link #succeed} at the end of the block. */
     @Override
     public void close() {
-        LockOptions options = hold.request().options();
-        leaveBlock(options.keepOnFailureMs > 0 || options.untilSuccess ? NOT_RELEASED : null);
-    }
-
-    /** Is the last unlock of a view, which cannot see an exception either. */
-    void unlock() {
-        leaveBlock(hold.request().options().untilSuccess ? NOT_RELEASED : null);
-    }
-
-    /** An interrupted block may have returned before its work was done. */
-    private void leaveBlock(String failure) {
-        boolean decidesOutcome = !hold.isEnding();
-        boolean isInterrupted = Thread.currentThread().isInterrupted();
-        boolean liftsAnyway = isInterrupted && failure == null && isPlainRetry();
-        if (isInterrupted && !liftsAnyway) {
-            hold.release(Outcome.CANCELLED, failure);
-        } else {
-            hold.release(failure == null ? Outcome.SUCCESS : Outcome.FAILURE, failure);
-        }
-        boolean losesSuccess = hold.request().options().untilSuccess && (isInterrupted || failure != null);
-        if (decidesOutcome && losesSuccess) {
-            String why = isInterrupted ? "its thread was interrupted" : failure;
-            Log.warn("no success is recorded for " + hold.names() + ", because " + why);
-        }
-    }
-
-    /** Reports whether the lock is a retry that lifts its run's kept hold unless it reports a failure. */
-    private boolean isPlainRetry() {
-        boolean isRetry = previousFailure().or(this::previous).filter(last -> last.runId().equals(runId())).isPresent();
-        return isRetry && !hold.request().options().untilSuccess;
+        release();
     }
 
     @Override
@@ -227,7 +214,7 @@ public final class HeldLock implements AutoCloseable {
             // A minimal stage supports none of the methods of Future.
             leaveBlockWith(future instanceof CompletableFuture<?> stage ? stage.toCompletableFuture() : future);
         } else {
-            leaveBlock(null);
+            leaveBlock();
         }
         return result;
     }
@@ -237,7 +224,7 @@ public final class HeldLock implements AutoCloseable {
         if (!future.isDone()) {
             Log.warn("releasing " + hold.names() + ": the function returned an unfinished future, "
                     + "which now runs without the lock; wait for it inside the function");
-            hold.release(isPlainRetry() ? Outcome.SUCCESS : Outcome.CANCELLED, null);
+            release();
             return;
         }
         try {
@@ -248,7 +235,12 @@ public final class HeldLock implements AutoCloseable {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
-        leaveBlock(null);
+        leaveBlock();
+    }
+
+    /** An interrupted block may have returned before its work was done. */
+    private void leaveBlock() {
+        hold.release(hold.isWorkInterrupted() ? Outcome.UNCLAIMED : Outcome.SUCCESS, null);
     }
 
     private Json grant(String name) {

@@ -14,6 +14,7 @@ final class Hold {
     /** If no node works on a release for that long, it goes on in the background. */
     private static final long RELEASE_WAIT_MS = 5000;
     private static final long REVIEW_MS = 500;
+    private static final String NO_CLAIM = "released without a claim of success";
 
     /** The phases in their order. A hold only moves back if its release runs out of memory. */
     private enum Phase {
@@ -52,7 +53,11 @@ final class Hold {
     private volatile Outcome outcome = Outcome.NEVER_DELIVERED;
     /** The error of the work, or null. It is decided with the outcome. */
     private volatile String failure;
-    private boolean isCallerInterrupted;
+    /** The program has a HeldLock for this hold. */
+    private volatile boolean isDelivered;
+    private volatile boolean isCallerInterrupted;
+    /** The program was told of a loss only because the client or the JVM shuts down. */
+    private boolean isLostByShutdown;
 
     Hold(Cluster cluster, Sender sender, Runs runs, Request request, long timeoutMs, Users users) {
         this.cluster = cluster;
@@ -179,6 +184,10 @@ final class Hold {
         }
     }
 
+    void noteDelivery() {
+        isDelivered = true;
+    }
+
     /** Makes the current thread the one that a loss interrupts. */
     synchronized void adopt() {
         holder = Thread.currentThread();
@@ -215,6 +224,12 @@ final class Hold {
         }
     }
 
+    /** Tells the holder to stop, although the cluster still counts the lock as held. */
+    synchronized void loseByShutdown(String why) {
+        isLostByShutdown |= !isLost();
+        lose(why);
+    }
+
     private synchronized void loseOnce(String why) {
         if (isLost() || isEnding()) {
             return;
@@ -233,15 +248,24 @@ final class Hold {
         loss.record(names(), Session.GONE, null);
     }
 
-    /** Makes a later release count as cancelled, even if the work ignores the interrupt. */
-    synchronized void noteCallerInterrupted() {
+    /** Records that the caller of a campaign was interrupted. Its leader may swallow the interrupt that follows. */
+    void noteCallerInterrupted() {
         isCallerInterrupted = true;
+    }
+
+    /** Reports whether an interrupt has cancelled the work of the current thread. */
+    boolean isWorkInterrupted() {
+        return isCallerInterrupted || Thread.currentThread().isInterrupted();
+    }
+
+    /** Reports whether the first release has claimed a success. */
+    boolean hasSucceeded() {
+        return outcome == Outcome.SUCCESS;
     }
 
     /** Gives the lock back, and throws if it was lost. That exception replaces an interrupt that is still pending. */
     void release(Outcome reported, String error) {
-        boolean isFirst = !isEnding();
-        end(reported, error);
+        boolean isFirst = end(reported, error);
         awaitEnd();
         synchronized (this) {
             loss.clearInterrupt();
@@ -249,45 +273,65 @@ final class Hold {
         if (isLost()) {
             throw new LockLostException(loss.message());
         }
-        if (isFirst && request.options().untilSuccess && outcome == Outcome.SUCCESS && !ended.isDone()) {
+        if (isFirst && request.options().untilSuccess && hasSucceeded() && !ended.isDone()) {
             Log.warn("the cluster has not confirmed the success of " + names()
                     + "; the release continues in the background, and the job may run again");
         }
     }
 
-    /** Begins to give everything back, with neither a success nor a failure. */
-    void cancel() {
-        end(Outcome.CANCELLED, null);
+    /** Begins to give back a lock that the program has not released. */
+    void endUnclaimed() {
+        end(Outcome.UNCLAIMED, null);
     }
 
-    /** Begins to give back a grant that the program never got. */
+    /** Begins to give back a request, or a grant that the program never got. */
     void endUndelivered() {
         end(Outcome.NEVER_DELIVERED, null);
     }
 
-    /** Begins to give everything back. The first call decides the outcome. {@code error} may be null. */
-    synchronized void end(Outcome reported, String error) {
-        if (!isEnding()) {
-            try {
-                decideOutcome(reported, error);
-                release.noteProgress();
-            } finally {
-                phase = Phase.RELEASE_PENDING; // with a full heap, review does the rest
+    /** Begins to give everything back, and reports whether this call has decided the outcome. */
+    private boolean end(Outcome reported, String error) {
+        boolean isFirst;
+        synchronized (this) {
+            isFirst = !isEnding();
+            if (isFirst) {
+                try {
+                    decideOutcome(reported, error);
+                    release.noteProgress();
+                } finally {
+                    phase = Phase.RELEASE_PENDING; // with a full heap, review does the rest
+                }
             }
+            startRelease();
         }
-        startRelease();
+        if (isFirst && outcome == Outcome.FAILURE && reported != Outcome.FAILURE) {
+            Log.warn("no success is recorded for " + names() + ": it was " + NO_CLAIM + ", which counts as a failure; "
+                    + "call lock.succeed() when the work is done, or use withLock and let it finish");
+        }
+        return isFirst;
     }
 
+    /** Decides what each release sends. {@code error} may be null. */
     private void decideOutcome(Outcome reported, String error) {
-        if (phase != Phase.HELD || reported == Outcome.NEVER_DELIVERED) {
+        if (!isDelivered || reported == Outcome.NEVER_DELIVERED) {
             outcome = Outcome.NEVER_DELIVERED;
             return;
         }
-        outcome = isCallerInterrupted || isLost() ? Outcome.CANCELLED : reported;
-        failure = error;
-        if (!isHeld()) { // this reads the clock, which may run out of memory, so it comes last
+        boolean keepsOnFailure = request.options().keepOnFailureMs > 0;
+        boolean needsOutcome = keepsOnFailure || request.options().untilSuccess;
+        boolean isLateClaim = reported == Outcome.SUCCESS && isLostByShutdown;
+        if (reported == Outcome.UNCLAIMED || isLateClaim) {
+            outcome = needsOutcome ? Outcome.FAILURE : Outcome.CANCELLED;
+            failure = needsOutcome ? NO_CLAIM : null;
+        } else {
+            outcome = isLost() ? Outcome.CANCELLED : reported;
+            failure = error;
+        }
+        boolean isKnownGone = isLost() && !isLostByShutdown;
+        if (isKnownGone || session.isLost()) { // this reads the clock, which may run out of memory, so it comes last
             outcome = Outcome.CANCELLED;
-            failure = request.options().keepOnFailureMs > 0 ? loss.message() : error;
+            lose(Session.GONE);
+            failure = keepsOnFailure ? loss.message() : error;
         }
     }
 
@@ -321,11 +365,11 @@ final class Hold {
         }
     }
 
-    /** Marks the holds as lost, and waits until they are given back. */
+    /** Marks the holds as lost by a shutdown, and waits until they are given back. */
     static void abortAll(List<Hold> holds, String why) {
-        holds.forEach(hold -> hold.lose(why));
+        holds.forEach(hold -> hold.loseByShutdown(why));
         // A call that is under way ends its own hold, after it has warned the other locks of its run.
-        holds.stream().filter(hold -> !hold.phase.isBefore(Phase.HELD)).forEach(Hold::cancel);
+        holds.stream().filter(hold -> !hold.phase.isBefore(Phase.HELD)).forEach(Hold::endUnclaimed);
         awaitEnds(holds);
     }
 

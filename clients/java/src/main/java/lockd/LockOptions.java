@@ -214,8 +214,8 @@ public final class LockOptions {
         }
 
         /**
-         * Applies {@link #minHold} only after a success, so the work must be safe to repeat. See
-         * {@link HeldLock#close}.
+         * Applies {@link #minHold} only after a success, so the work must be safe to repeat. A release that claims no
+         * success counts as a failure: see {@link HeldLock#succeed}.
          *
          * @param isUntilSuccess false by default
          * @return this builder
@@ -226,7 +226,8 @@ public final class LockOptions {
         }
 
         /**
-         * Keeps the lock after {@link HeldLock#fail}, or after its session has expired. See {@link HeldLock#close}.
+         * Keeps the lock after {@link HeldLock#fail}, after a {@link HeldLock#release} that claims no success, or after
+         * its session has expired.
          *
          * @param time 1 second to 365 days
          * @return this builder

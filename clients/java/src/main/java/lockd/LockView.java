@@ -62,9 +62,8 @@ public final class LockView implements Lock {
     }
 
     /**
-     * The last unlock is {@link HeldLock#release}, so it throws {@link LockLostException} after a loss. To report a
-     * failure, call {@code held().fail(error)} first. With {@link LockOptions.Builder#untilSuccess}, the work counts
-     * as failed unless it has called {@code held().release()}.
+     * The last unlock is {@link HeldLock#release}, so it claims no success, and throws {@link LockLostException} after
+     * a loss. To report an outcome, call {@code held().succeed()} or {@code held().fail(error)} first.
      */
     @Override
     public void unlock() {

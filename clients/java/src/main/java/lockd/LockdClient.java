@@ -27,6 +27,7 @@ import java.util.function.Consumer;
  *
  * <p>At a normal exit, the JVM releases the locks, except those of daemon threads that still run. System.exit releases
  * the locks of its caller. All others expire, also after SIGTERM, because their work may go on until the JVM halts.
+ * Neither the exit nor {@link #close} claims a success: see {@link HeldLock#release}.
  */
 public final class LockdClient implements AutoCloseable {
     /** A call that has more others beside it opens its session with a log entry of its own. */
@@ -152,7 +153,9 @@ public final class LockdClient implements AutoCloseable {
     }
 
     /**
-     * Holds a lock while {@code work} runs. If work throws, the lock is released as by {@link HeldLock#fail}.
+     * Holds a lock while {@code work} runs. If work throws, the lock is released as by {@link HeldLock#fail}. If it
+     * returns, that is a success, unless the thread is interrupted or the client is closed. The lock is then released
+     * as by {@link HeldLock#release}.
      *
      * @param <T> the result of work
      * @param <E> its exception
@@ -182,7 +185,8 @@ public final class LockdClient implements AutoCloseable {
 
     /**
      * Runs {@code lead} whenever this process is the leader, and campaigns again after a loss or an outage. A loss, an
-     * interrupt of the caller and {@link #close} interrupt lead, which must then return soon.
+     * interrupt of the caller and {@link #close} interrupt lead, which must then return soon. The outcome of a term is
+     * that of {@link #withLock}.
      *
      * @param <T> the result of lead
      * @param <E> its exception
@@ -296,7 +300,7 @@ public final class LockdClient implements AutoCloseable {
             hold.ended().thenRun(() -> holds.remove(hold));
             cluster.exit().add(hold);
         } catch (OutOfMemoryError e) {
-            hold.cancel();
+            hold.endUndelivered();
             throw e;
         }
         return hold;

@@ -59,7 +59,7 @@ final class ViewLocks {
                 return;
             }
         }
-        lock.unlock();
+        lock.release();
     }
 
     /** Returns the index of the latest entry of a name, and prefers one for the same kind of lock. */

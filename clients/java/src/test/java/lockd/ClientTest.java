@@ -6,7 +6,6 @@ import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -60,17 +59,6 @@ class ClientTest extends WithNode {
         first.close();
         CompletableFuture.allOf(waiters.toArray(CompletableFuture<?>[]::new)).get();
         assertEquals(token + 101, client.lock(ref, TRY).token());
-    }
-
-    @Test
-    void blockCountsAsFailedUnlessItReleasesALockThatIsKeptOnFailure() throws Exception {
-        LockOptions keeping = TRY.toBuilder().keepOnFailure(Duration.ofHours(1)).build();
-        try (var lock = client.lock(ref, keeping)) {
-            lock.release();
-        }
-        assertEquals("done", client.withLock(ref, keeping, lock -> "done"));
-        client.lock(ref, keeping).close();
-        assertEquals("occupied", assertThrows(RefusedException.class, () -> client.lock(ref, TRY)).code());
     }
 
     @Test

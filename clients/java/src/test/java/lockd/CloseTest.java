@@ -308,14 +308,6 @@ class CloseTest extends WithNode {
     }
 
     @Test
-    void lockIsReleasedAsFailedAfterTheCloseTimeout() throws Exception {
-        LockdClient hasty = node.client().ttl(LONG_TTL).closeTimeout(Duration.ofMillis(100)).build();
-        hasty.lock(ref, LockOptions.builder().interruptOnLoss(false).build());
-        close(hasty).get();
-        assertTrue(client.lock(ref, TRY).previousFailure().orElseThrow().cause().contains("closeTimeout"));
-    }
-
-    @Test
     void closingTwiceLeavesAnotherClientItsConnections() throws Exception {
         LockdClient other = node.client().build();
         other.close();

@@ -58,7 +58,7 @@ class ExitTest extends WithNode {
     void uncaughtExceptionKeepsALockWithKeepOnFailure() throws Exception {
         assertEquals(1, start("throw").waitFor());
         assertHolders(0);
-        assertEquals(1, client.holders(ref + "/kept").size());
+        assertEquals(NO_CLAIM, client.holders(ref + "/kept").get(0).failure());
     }
 
     @Test

@@ -6,7 +6,6 @@ import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import java.time.Duration;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
@@ -78,9 +77,10 @@ class LockViewTest extends WithNode {
     }
 
     @Test
-    void lockIsKeptOnlyAfterAFailure() throws Exception {
-        LockView view = client.asLock(ref, LockOptions.builder().keepOnFailure(Duration.ofHours(1)).build());
+    void lockIsKeptUnlessItsHolderClaimsASuccess() throws Exception {
+        LockView view = client.asLock(ref, KEEP);
         view.lock();
+        view.held().succeed();
         view.unlock();
         assertEquals("0 hold, 0 wait", state());
         view.lock();

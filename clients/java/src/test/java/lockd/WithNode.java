@@ -12,8 +12,11 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
+import java.util.logging.Logger;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -28,6 +31,9 @@ abstract class WithNode {
     static final int PATIENCE_S = 90;
     static final Duration LONG_TTL = Duration.ofMinutes(5);
     static final LockOptions TRY = LockOptions.builder().maxWait(Duration.ZERO).build();
+    static final LockOptions JOB = TRY.toBuilder().minHold(Duration.ofHours(1)).untilSuccess(true).build();
+    static final LockOptions KEEP = TRY.toBuilder().keepOnFailure(Duration.ofHours(1)).build();
+    static final String NO_CLAIM = "released without a claim of success";
     private static final HttpClient HTTP = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
 
     static TestNode node;
@@ -81,6 +87,17 @@ abstract class WithNode {
         return state.number("holder_count") + " hold, " + state.number("waiter_count") + " wait";
     }
 
+    /** Stores a resource, so that the cluster records the outcomes of its jobs. */
+    static void track(String name) throws Exception {
+        ask("/v1/resources/set", Json.of("ref", name));
+    }
+
+    /** Returns what the cluster has recorded for a resource. */
+    static String outcomes(String name) throws Exception {
+        Json resource = ask("/v1/resources?ref=" + name, null).objects("resources").get(0);
+        return (resource.has("succeeded_at") ? "success, " : "no success, ") + resource.number("failures") + " failed";
+    }
+
     void awaitState(String want) throws Exception {
         await(() -> state().equals(want));
     }
@@ -88,6 +105,25 @@ abstract class WithNode {
     static void await(Callable<Boolean> condition) throws Exception {
         for (long end = Clock.now() + PATIENCE_S * 500L; !condition.call(); Thread.sleep(10)) {
             assertTrue(Clock.now() < end, "the condition has not come true");
+        }
+    }
+
+    /** Collects the client's warnings until it is closed. */
+    static final class Warnings implements AutoCloseable {
+        private final Logger logger = Logger.getLogger("lockd");
+        private final List<String> texts = new CopyOnWriteArrayList<>();
+
+        Warnings() {
+            logger.setFilter(entry -> !texts.add(entry.getMessage()));
+        }
+
+        long count(String part) {
+            return texts.stream().filter(text -> text.contains(part)).count();
+        }
+
+        @Override
+        public void close() {
+            logger.setFilter(null);
         }
     }
 
