@@ -40,7 +40,9 @@ final class Lease {
 
     private static long leaseEnd(Object session) throws ReflectiveOperationException {
         Object lease = ((AtomicReference<?>) read(session, "lease")).get();
-        return (Long) read(lease, "renewedAt") + (Long) read(session, "ttlMs") * 9 / 10; // the margin is a tenth
+        long ttlMs = (Long) read(session, "ttlMs");
+        long marginMs = Math.min(ttlMs / 10, 2000);
+        return (Long) read(lease, "renewedAt") + ttlMs - marginMs;
     }
 
     private static Object read(Object owner, String name) throws ReflectiveOperationException {

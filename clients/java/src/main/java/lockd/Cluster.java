@@ -78,8 +78,8 @@ final class Cluster {
         return exit;
     }
 
-    Keeper keeper(long ttlMs) {
-        return keepers.computeIfAbsent(ttlMs, key -> new Keeper(this, ttlMs));
+    Keeper keeper(long paceMs) {
+        return keepers.computeIfAbsent(paceMs, key -> new Keeper(this, paceMs));
     }
 
     Nodes nodes() {

@@ -21,7 +21,7 @@ final class Election {
         for (;; closing.sleep(PAUSE_MS)) {
             Hold hold;
             try {
-                hold = client.acquire(request, new Users(null));
+                hold = client.acquireForLeader(request);
             } catch (UnavailableException | RefusedException e) {
                 if (e instanceof UnavailableException || RefusedException.is(e, "frozen")) {
                     continue;

@@ -7,7 +7,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.stream.IntStream;
 
 /**
- * Renews the sessions of one cluster that have the same TTL. One thread sends the keepalives. Another one reports the
+ * Renews the sessions of one cluster that have the same pace. One thread sends the keepalives. Another one reports the
  * leases that are over, because the first may be waiting for a node.
  *
  * <p>Neither thread may take a monitor or a lock that callers take. A virtual thread that is next in line for it, but
@@ -16,9 +16,10 @@ import java.util.stream.IntStream;
 final class Keeper {
     /** The most sessions that one keepalive may name. */
     private static final int MAX_BATCH = 1000;
+    private static final long MAX_PACE_MS = 15_000;
 
     private final Cluster cluster;
-    private final long ttlMs;
+    private final long paceMs;
     /** A single timer for the end of a lease would stop while the machine is suspended. */
     private final long tickMs;
     /** The oldest come first, so that a flood of new requests cannot delay a holder. */
@@ -27,10 +28,10 @@ final class Keeper {
     private final Loop renewing;
     private final Loop checking;
 
-    Keeper(Cluster cluster, long ttlMs) {
+    Keeper(Cluster cluster, long paceMs) {
         this.cluster = cluster;
-        this.ttlMs = ttlMs;
-        tickMs = Math.min(ttlMs / 50, 250);
+        this.paceMs = paceMs;
+        tickMs = Math.min(paceMs / 50, 250);
         renewing = new Loop(cluster.threads(), "keepalive", () -> !sessions.isEmpty(), this::renewAll);
         checking = new Loop(cluster.threads(), "lease", () -> !sessions.isEmpty(), this::checkAll);
     }
@@ -57,8 +58,16 @@ final class Keeper {
         return new Call(kind, "POST", "/v1/sessions/keepalive", Json.of("ids", ids), deadline);
     }
 
-    static long attemptMs(long ttlMs) {
-        return Math.min(ttlMs / 4, Attempt.ATTEMPT_MS);
+    /**
+     * Returns the time from which all timers of a session derive, except the end of its lease. A longer TTL survives
+     * longer outages, and must not delay the news of a break or of a dead node.
+     */
+    static long paceMs(long ttlMs) {
+        return Math.min(ttlMs, MAX_PACE_MS);
+    }
+
+    static long attemptMs(long paceMs) {
+        return Math.min(paceMs / 4, Attempt.ATTEMPT_MS);
     }
 
     static <T> List<List<T>> batches(List<T> all) {
@@ -90,7 +99,7 @@ final class Keeper {
         } catch (LockdException e) {
             // The next round tries again, until the leases are over.
         }
-        Thread.sleep(isDue ? Math.min(ttlMs / 20, 1000) : tickMs);
+        Thread.sleep(isDue ? Math.min(paceMs / 20, 1000) : tickMs);
     }
 
     private void renew(List<Session> batch) throws InterruptedException {
@@ -100,7 +109,7 @@ final class Keeper {
         List<String> ids = batch.stream().map(Session::id).toList();
         Call call = keepalive(Call.Kind.KEEPALIVE, ids, new Deadline(Deadline.DEFAULT));
         call.spares = spares;
-        call.attemptMs = attemptMs(ttlMs);
+        call.attemptMs = attemptMs(paceMs);
         long stalledMs = Clock.stalled();
         Cluster.Answer answer = cluster.call(call);
         answer.body().objects("alive").forEach(kept -> alive.put(kept.text("id"), kept));

@@ -32,12 +32,16 @@ import java.util.function.Consumer;
 public final class LockdClient implements AutoCloseable {
     /** A call that has more others beside it opens its session with a log entry of its own. */
     private static final int MAX_RESERVING = 4;
+    private static final long DEFAULT_TTL_MS = 60_000;
+    /** Is shorter, because no process leads until the lock of a dead leader has expired. */
+    private static final long DEFAULT_LEADER_TTL_MS = 15_000;
 
     private final Clusters.Shared shared;
     private final Cluster cluster;
     private final Sender sender = Sender.ofNewClient();
     private final Runs runs = new Runs();
     private final Json newSession;
+    private final Json newLeaderSession;
     private final long timeoutMs;
     private final long closeTimeoutMs;
     /** The locks from their request to the end of their release. */
@@ -57,8 +61,8 @@ public final class LockdClient implements AutoCloseable {
         isFromEnvironment = from.addresses.isEmpty() && !followsGivenCredentials;
         shared = Clusters.join(settings);
         cluster = shared.cluster;
-        newSession = Json.of("ttl", Json.duration(from.ttlMs), "lock_delay", Json.duration(from.lockDelayMs),
-                "client", Program.IDENTITY);
+        newSession = from.sessionSettings(DEFAULT_TTL_MS);
+        newLeaderSession = from.sessionSettings(DEFAULT_LEADER_TTL_MS);
         timeoutMs = from.timeoutMs;
         closeTimeoutMs = from.closeTimeoutMs;
     }
@@ -265,12 +269,20 @@ public final class LockdClient implements AutoCloseable {
         }
     }
 
-    Hold acquire(Request request, Users users) throws InterruptedException {
+    Hold acquireForLeader(Request request) throws InterruptedException {
+        return acquire(request, new Users(null), newLeaderSession);
+    }
+
+    private Hold acquire(Request request, Users users) throws InterruptedException {
+        return acquire(request, users, newSession);
+    }
+
+    private Hold acquire(Request request, Users users, Json sessionSettings) throws InterruptedException {
         warnOfTestNode();
         try {
             boolean mayReserve = acquiring.incrementAndGet() <= MAX_RESERVING; // many reservations would collide
             var acquisition = new Acquisition(request, timeoutMs, closing, openings);
-            return acquisition.run(() -> add(request, users), newSession, mayReserve);
+            return acquisition.run(() -> add(request, users), sessionSettings, mayReserve);
         } finally {
             acquiring.decrementAndGet();
         }
@@ -315,7 +327,8 @@ public final class LockdClient implements AutoCloseable {
         private final Map<String, String> environment;
         private List<String> addresses = List.of();
         private String credentials = "";
-        private long ttlMs = 15_000;
+        /** Is null unless the program has set it. */
+        private Long ttlMs;
         private long lockDelayMs;
         private long timeoutMs = Deadline.DEFAULT;
         private long closeTimeoutMs = 30_000;
@@ -349,7 +362,7 @@ public final class LockdClient implements AutoCloseable {
         /**
          * Says how long the locks of a process stay after it has died. A pause of half that time can lose them.
          *
-         * @param time 1 second to 24 hours; 15 seconds by default
+         * @param time 1 second to 24 hours; by default 1 minute, and 15 seconds for {@link LockdClient#campaign}
          * @return this builder
          */
         public Builder ttl(Duration time) {
@@ -394,6 +407,11 @@ public final class LockdClient implements AutoCloseable {
         /** {@return the client} It throws {@link LockdException} for bad addresses, credentials or CAs. */
         public LockdClient build() {
             return new LockdClient(this);
+        }
+
+        private Json sessionSettings(long defaultTtlMs) {
+            return Json.of("ttl", Json.duration(Objects.requireNonNullElse(ttlMs, defaultTtlMs)),
+                    "lock_delay", Json.duration(lockDelayMs), "client", Program.IDENTITY);
         }
     }
 }

@@ -41,12 +41,12 @@ final class Session {
         Call opening = Call.command("/v1/sessions", settings, deadline).from(sender).until(cancellation);
         Cluster.Answer answer = cluster.call(opening);
         Json opened = answer.body();
-        long ttlMs = opened.number("ttl_ms");
+        long paceMs = Keeper.paceMs(opened.number("ttl_ms"));
         boolean isReserved = opened.flag("reserved");
-        if (!isReserved && Clock.now() >= answer.sent() + ttlMs / 3) {
+        if (!isReserved && Clock.now() >= answer.sent() + paceMs / 3) {
             // The session was slow to open. Nothing relies on its lease yet, so that may begin anew.
             Call first = Keeper.keepalive(Call.Kind.QUERY, List.of(opened.text("id")), deadline).until(cancellation);
-            first.attemptMs = Keeper.attemptMs(ttlMs);
+            first.attemptMs = Keeper.attemptMs(paceMs);
             answer = cluster.call(first);
             if (answer.body().objects("alive").isEmpty()) {
                 return open(cluster, sender, settings, deadline, cancellation, onLoss);
@@ -54,7 +54,7 @@ final class Session {
         }
         var session = isReserved ? new Session(opened, Clock.now(), settings.with("reserve", null), onLoss)
                 : new Session(opened, answer.sent(), null, onLoss);
-        cluster.keeper(ttlMs).add(session);
+        cluster.keeper(paceMs).add(session);
         return session;
     }
 
@@ -80,7 +80,7 @@ final class Session {
     }
 
     boolean isDue() {
-        return Clock.now() >= lease.get().renewedAt + ttlMs / 3;
+        return Clock.now() >= lease.get().renewedAt + Keeper.paceMs(ttlMs) / 3;
     }
 
     /** Reads the clock, and returns why the lease is over, or null. A margin leaves time for the work to stop. */

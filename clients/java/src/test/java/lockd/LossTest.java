@@ -22,7 +22,8 @@ class LossTest extends WithNode {
             breakLock();
             return null;
         });
-        assertThrows(InterruptedException.class, new CountDownLatch(1)::await);
+        // The first keepalive would report the loss after 5 s.
+        assertThrows(InterruptedException.class, () -> Thread.sleep(4000));
         assertThrows(LockLostException.class, lock::token);
         assertTrue(lock.lost().get().getMessage().startsWith(ref + " is lost"));
         assertThrows(LockLostException.class, lock::close);

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Timeout;
 /** Gives the tests of a class a real node, and each test a client and a reference of its own. */
 @Timeout(WithNode.PATIENCE_S)
 abstract class WithNode {
-    /** It is below a third of the TTL, so neither a keepalive nor an expiry can do what a test expects at once. */
+    /** It is far below the TTL, so no expiry can do what a test expects of the client. */
     static final int PATIENCE_S = 90;
     static final Duration LONG_TTL = Duration.ofMinutes(5);
     static final LockOptions TRY = LockOptions.builder().maxWait(Duration.ZERO).build();
