@@ -32,8 +32,8 @@ final class DropWatch {
     private void report() {
         hold.users().noteDropped();
         if (hold.isHeld()) {
-            Log.warn("a lock was garbage collected and not released; it stays held until its client is closed: "
-                    + hold.names());
+            Log.warn("a lock was garbage collected and not released; it stays held until its client is closed "
+                    + "and no other thread may work under it: " + hold.names());
         }
     }
 }

@@ -54,6 +54,8 @@ public final class LockdClient implements AutoCloseable {
     private final boolean isFromEnvironment;
     private final AtomicBoolean hasWarnedOfTestNode = new AtomicBoolean();
     private boolean isClosed;
+    /** When each call of close stops waiting for holders, by Clock.now. The first call sets it. */
+    private long closeWaitEnd;
 
     private LockdClient(Builder from) {
         Settings settings = Settings.read(from.addresses, from.credentials, from.environment);
@@ -247,9 +249,10 @@ public final class LockdClient implements AutoCloseable {
      * wait, and all later ones, throw {@link LockdException}. It may be called again.
      *
      * <p>The locks count as lost at once, which tells their holders to stop. A lock under which another thread may
-     * still work stays held until that thread releases it or exits. This method waits for that, also after an
-     * interrupt, for up to {@link Builder#closeTimeout}. Inside {@link #withLock} or {@link #campaign}, the caller's
-     * own lock stays until its function returns. If no node works on a release for 5 s, the lock is left to expire.
+     * still work stays held until that thread releases it or exits. This method waits for that, even after an
+     * interrupt, for up to {@link Builder#closeTimeout}. It does not wait for the caller's own {@link #withLock} or
+     * {@link #campaign}. The client keeps renewing the locks that remain, and stops its threads after their release.
+     * They do not keep the JVM from exiting. If no node works on a release for 5 s, the lock is left to expire.
      *
      * <p>It does not wait for a thread that only fetched a lock: one that is waiting for its next task, if the
      * caller has called {@link HeldLock#token} or {@link HeldLock#check}, and no other thread has used the lock.
@@ -257,15 +260,20 @@ public final class LockdClient implements AutoCloseable {
     @Override
     public void close() {
         boolean wasClosed;
+        long waitMs;
         synchronized (holds) {
             wasClosed = isClosed;
+            if (!wasClosed) {
+                closeWaitEnd = Clock.now() + closeTimeoutMs;
+            }
             isClosed = true;
+            waitMs = closeWaitEnd - Clock.now();
         }
         closing.cancel(LockdClient::closed);
-        Drain.run(List.copyOf(holds), closeTimeoutMs);
-        if (!wasClosed) { // the caller's own function still needs the cluster
-            var ownEnds = holds.stream().filter(Drain::isCallers).map(Hold::ended).toArray(CompletableFuture<?>[]::new);
-            CompletableFuture.allOf(ownEnds).thenRun(() -> Clusters.leave(shared));
+        var drain = new Drain(List.copyOf(holds));
+        drain.run(waitMs);
+        if (!wasClosed) { // the locks of running work still need the cluster
+            drain.continueInBackground(cluster.ticker()).thenRun(() -> Clusters.leave(shared));
         }
     }
 
@@ -394,7 +402,7 @@ public final class LockdClient implements AutoCloseable {
 
         /**
          * Says how long {@link LockdClient#close} waits for other threads to release their locks. After that, it logs a
-         * warning and releases them as failed, although their work may still run.
+         * warning and returns. The locks stay held until their work stops.
          *
          * @param time 30 seconds by default
          * @return this builder

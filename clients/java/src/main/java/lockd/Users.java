@@ -82,22 +82,21 @@ final class Users {
     }
 
     /**
-     * Reports whether a thread other than the current one may work under the lock. Only an owner that was interrupted
+     * Reports whether a thread other than {@code closer} may work under the lock. Only an owner that was interrupted
      * and waits again can count as idle: work that waits at a queue would have reacted.
      */
-    boolean mayWorkElsewhere(boolean isOwnerInterrupted) {
-        boolean isWithStage = isPassedOn && latest != Thread.currentThread();
-        boolean isWithOwner = isOther(owner) && !(isOwnerInterrupted && hasOwnerOnlyFetched());
-        return isWithStage || isWithOwner || isOther(latest) || isOther(scope);
+    boolean mayWorkElsewhere(Thread closer, boolean isOwnerInterrupted) {
+        boolean isWithStage = isPassedOn && latest != closer;
+        boolean isWithOwner = isOther(owner, closer) && !(isOwnerInterrupted && hasOwnerOnlyFetchedFor(closer));
+        return isWithStage || isWithOwner || isOther(latest, closer) || isOther(scope, closer);
     }
 
     /**
-     * Reports whether the current thread is the only one that has used the lock. An owner can work without ever using
+     * Reports whether {@code closer} is the only thread that has used the lock. An owner can work without ever using
      * it, so the owner must also be waiting for a task.
      */
-    private boolean hasOwnerOnlyFetched() {
-        Thread current = Thread.currentThread();
-        boolean isOnlyUser = latest == current && firstUser.get() == current && !hasSeveralUsers;
+    private boolean hasOwnerOnlyFetchedFor(Thread closer) {
+        boolean isOnlyUser = latest == closer && firstUser.get() == closer && !hasSeveralUsers;
         return isOnlyUser && isParkedAtQueue(owner);
     }
 
@@ -113,7 +112,7 @@ final class Users {
         return isFixedPool || blocker instanceof ForkJoinPool || isCachedPool;
     }
 
-    private static boolean isOther(Thread thread) {
-        return thread != null && thread != Thread.currentThread() && thread.isAlive();
+    private static boolean isOther(Thread thread, Thread closer) {
+        return thread != null && thread != closer && thread.isAlive();
     }
 }

@@ -3,6 +3,7 @@ package lockd;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTimeout;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -12,6 +13,7 @@ import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ForkJoinPool;
@@ -307,6 +309,70 @@ class CloseTest extends WithNode {
         assertEquals("0 hold, 0 wait", state());
     }
 
+    /** Replaces the client, so that no other one shares its threads. */
+    private void useHastyClient(Duration ttl, Duration closeTimeout) {
+        client.close();
+        client = node.client().ttl(ttl).closeTimeout(closeTimeout).build();
+    }
+
+    private static void awaitNoThreads() throws Exception {
+        await(() -> Thread.getAllStackTraces().keySet().stream().noneMatch(t -> t.getName().startsWith("lockd-")));
+    }
+
+    @Test
+    void blockKeepsItsLockBeyondTheCloseTimeoutAndTheTtl() throws Exception {
+        Duration ttl = Duration.ofSeconds(4);
+        useHastyClient(ttl, Duration.ofMillis(100));
+        track(ref);
+        var block = new Background<>(() -> client.withLock(ref, JOB, lock -> {
+            working.complete(lock);
+            return mayFinish.join();
+        }));
+        working.get();
+        try (var warnings = new Warnings()) {
+            assertTimeout(Duration.ofSeconds(4), client::close);
+            assertEquals(1, warnings.count(ref + " stays held"));
+            Thread.sleep(ttl.plusSeconds(2).toMillis());
+            assertEquals("1 hold, 0 wait", state());
+        } finally {
+            mayFinish.complete(null);
+        }
+        assertInstanceOf(LockLostException.class, assertThrows(ExecutionException.class, block::get).getCause());
+        assertEquals("0 hold, 0 wait", state());
+        assertEquals("no success, 1 failed", outcomes(ref));
+        awaitNoThreads();
+    }
+
+    @Test
+    void lockStaysAfterTheCloseTimeoutUntilItsThreadExits() throws Exception {
+        useHastyClient(LONG_TTL, Duration.ofSeconds(2));
+        new Background<>(() -> {
+            working.complete(client.lock(ref));
+            return mayFinish.join();
+        });
+        working.get();
+        try {
+            client.close();
+            assertTimeout(Duration.ofSeconds(1), client::close);
+            assertEquals("1 hold, 0 wait", state());
+        } finally {
+            mayFinish.complete(null);
+        }
+        awaitState("0 hold, 0 wait");
+        awaitNoThreads();
+    }
+
+    @Test
+    void lockOfAClosedClientCanBeAbandonedByItsRun() throws Exception {
+        useHastyClient(LONG_TTL, Duration.ZERO);
+        HeldLock lock = client.lock(ref, LockOptions.builder().interruptOnLoss(false).build());
+        close(client).get();
+        assertEquals("1 hold, 0 wait", state());
+        assertTrue(client.abandon(lock.runId()));
+        assertEquals("0 hold, 0 wait", state());
+        awaitNoThreads();
+    }
+
     @Test
     void closingTwiceLeavesAnotherClientItsConnections() throws Exception {
         LockdClient other = node.client().build();
@@ -323,6 +389,6 @@ class CloseTest extends WithNode {
             client.lock(ref);
         }
         client.close();
-        await(() -> Thread.getAllStackTraces().keySet().stream().noneMatch(t -> t.getName().startsWith("lockd-")));
+        awaitNoThreads();
     }
 }

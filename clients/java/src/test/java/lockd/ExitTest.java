@@ -3,19 +3,22 @@ package lockd;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.Test;
 
 class ExitTest extends WithNode {
     /** Takes one lock in the main thread and one in a daemon thread, and releases neither. */
     public static void main(String[] args) throws Exception {
-        LockdClient client = new LockdClient.Builder(Map.of()).addresses(args[0]).ttl(LONG_TTL).build();
+        LockdClient client = new LockdClient.Builder(Map.of()).addresses(args[0]).ttl(LONG_TTL)
+                .closeTimeout(Duration.ofMillis(100)).build();
         var isLocked = new CountDownLatch(1);
         new Background<>(() -> {
             try (var lock = client.lock(args[1] + "/daemon")) {
                 isLocked.countDown();
-                return lock.lost().join();
+                return lock.lost().thenCompose(loss -> new CompletableFuture<>()).join(); // ignores the loss
             }
         });
         isLocked.await();
@@ -25,6 +28,8 @@ class ExitTest extends WithNode {
         } else if (args[2].equals("throw")) {
             client.lock(args[1] + "/kept", LockOptions.builder().keepOnFailure(LONG_TTL).build());
             throw new IllegalStateException("uncaught");
+        } else if (args[2].equals("close")) {
+            client.close();
         } else if (args[2].equals("work")) {
             System.out.println("working");
             lock.lost().join();
@@ -45,6 +50,12 @@ class ExitTest extends WithNode {
     @Test
     void endOfMainReleasesItsLockAndNoThreadKeepsTheJvmAlive() throws Exception {
         assertEquals(0, start("return").waitFor());
+        assertHolders(0);
+    }
+
+    @Test
+    void closedClientThatRenewsALockDoesNotKeepTheJvmAlive() throws Exception {
+        assertEquals(0, start("close").waitFor());
         assertHolders(0);
     }
 
