@@ -7,8 +7,6 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Future;
 
 /**
  * A lock that a {@link LockdClient} has acquired. Declare it in a try-with-resources statement. Any thread may use it.
@@ -200,8 +198,10 @@ public final class HeldLock implements AutoCloseable {
     <T, E extends Exception> T during(LockWork<T, E> work) throws E, InterruptedException {
         hold.users().enterScope();
         T result;
+        Optional<Throwable> failure;
         try {
             result = work.run(this);
+            failure = BlockResult.failureOf(result);
         } catch (Exception | Error e) {
             try {
                 fail(e);
@@ -210,37 +210,12 @@ public final class HeldLock implements AutoCloseable {
             }
             throw e;
         }
-        if (result instanceof Future<?> future) {
-            // A minimal stage supports none of the methods of Future.
-            leaveBlockWith(future instanceof CompletableFuture<?> stage ? stage.toCompletableFuture() : future);
-        } else {
-            leaveBlock();
+        if (failure.isPresent()) {
+            fail(failure.get());
+        } else { // an interrupted block may have returned before its work was done
+            hold.release(hold.isWorkInterrupted() ? Outcome.UNCLAIMED : Outcome.SUCCESS, null);
         }
         return result;
-    }
-
-    /** Releases the lock after a function that returned a future. The lock does not wait for that. */
-    private void leaveBlockWith(Future<?> future) {
-        if (!future.isDone()) {
-            Log.warn("releasing " + hold.names() + ": the function returned an unfinished future, "
-                    + "which now runs without the lock; wait for it inside the function");
-            release();
-            return;
-        }
-        try {
-            future.get();
-        } catch (ExecutionException | CancellationException e) {
-            fail(e.getCause() == null ? e : e.getCause());
-            return;
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
-        leaveBlock();
-    }
-
-    /** An interrupted block may have returned before its work was done. */
-    private void leaveBlock() {
-        hold.release(hold.isWorkInterrupted() ? Outcome.UNCLAIMED : Outcome.SUCCESS, null);
     }
 
     private Json grant(String name) {

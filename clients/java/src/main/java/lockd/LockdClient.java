@@ -161,7 +161,7 @@ public final class LockdClient implements AutoCloseable {
     /**
      * Holds a lock while {@code work} runs. If work throws, the lock is released as by {@link HeldLock#fail}. If it
      * returns, that is a success, unless the thread is interrupted or the client is closed. The lock is then released
-     * as by {@link HeldLock#release}.
+     * as by {@link HeldLock#release}. A returned future that has failed is a failure.
      *
      * @param <T> the result of work
      * @param <E> its exception
@@ -171,6 +171,8 @@ public final class LockdClient implements AutoCloseable {
      * @return the result of work
      * @throws E if work throws it
      * @throws InterruptedException if the thread is interrupted
+     * @throws IllegalArgumentException if work returns an unfinished Future or CompletionStage, a stream or a
+     *     Flow.Publisher, which would run without the lock. That is a failure.
      * @throws LockLostException if work has returned, but the lock was lost. If work has thrown, this is suppressed.
      */
     public <T, E extends Exception> T withLock(String ref, LockOptions options, LockWork<T, E> work)
