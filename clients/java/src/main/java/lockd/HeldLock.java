@@ -24,6 +24,8 @@ public final class HeldLock implements AutoCloseable {
     private static final String FAILED = "failed";
 
     private final Hold hold;
+    /** How many calls of a view's lock() await their unlock(). Only the thread that made them changes it. */
+    private volatile int viewDepth;
 
     HeldLock(Hold hold) {
         this.hold = hold;
@@ -134,6 +136,7 @@ public final class HeldLock implements AutoCloseable {
      * @throws LockLostException if the lock was lost, or was already released without a success
      */
     public void succeed() {
+        refuseIfNested(null);
         hold.release(Outcome.SUCCESS, null);
         if (!hold.hasSucceeded()) {
             throw new LockLostException(hold.names() + " was already released, so no success is recorded");
@@ -149,11 +152,13 @@ public final class HeldLock implements AutoCloseable {
      *     exception replaces that interrupt.
      */
     public void release() {
+        refuseIfNested(null);
         hold.release(Outcome.UNCLAIMED, null);
     }
 
     /** Releases the lock after work that has neither succeeded nor failed, whatever the options are. */
     public void abandon() {
+        refuseIfNested(null);
         hold.release(Outcome.CANCELLED, null);
     }
 
@@ -164,7 +169,7 @@ public final class HeldLock implements AutoCloseable {
      * @param error the history of the lock and its next holder get its text, so it must contain no secret
      */
     public void fail(Throwable error) {
-        Objects.requireNonNull(error);
+        refuseIfNested(Objects.requireNonNull(error));
         String text = FAILED;
         boolean isCancelled = hold.isWorkInterrupted();
         try {
@@ -188,6 +193,34 @@ public final class HeldLock implements AutoCloseable {
     @Override
     public String toString() {
         return "lock of run " + runId() + " on " + hold.names();
+    }
+
+    LockOptions options() {
+        return hold.request().options();
+    }
+
+    boolean isInView() {
+        return viewDepth > 0;
+    }
+
+    void enterView() {
+        viewDepth++;
+    }
+
+    /** Releases the lock if this is the last unlock of its views. */
+    void leaveView() {
+        viewDepth--;
+        if (viewDepth == 0) {
+            release();
+        }
+    }
+
+    /** The code around a nested lock() would continue without the lock. {@code cause} may be null. */
+    private void refuseIfNested(Throwable cause) {
+        if (viewDepth > 1) {
+            throw new IllegalStateException(hold.names() + " is locked " + viewDepth + " times, and this call would "
+                    + "release it; report the outcome just before the last unlock()", cause);
+        }
     }
 
     Users users() {

@@ -10,9 +10,13 @@ import java.util.concurrent.locks.Lock;
  * A reference as a {@link Lock}. Its methods also throw the exceptions of {@link LockdClient}, and a loss interrupts
  * the thread as for a {@link HeldLock}.
  *
- * <p>It is reentrant by thread and name, across all views of a client. The thread must unlock as often as it has
- * locked, and the options of the outermost call apply. A shared lock does not stand in for an exclusive one, nor a
- * single name for its tree: tryLock then returns false, and lock throws IllegalStateException.
+ * <p>It is reentrant by thread and name, across all views of a client. The options of the outermost call apply. A
+ * shared lock does not stand in for an exclusive one, nor a single name for its tree: tryLock then returns false, and
+ * lock throws IllegalStateException. Both throw that if a nested view asks for a minHold, untilSuccess or keepOnFailure
+ * that the outer lock lacks.
+ *
+ * <p>Each lock needs one unlock on a view of the same kind. Two views are of the same kind if they agree in shared,
+ * tree, limit, where, any, minHold, untilSuccess and keepOnFailure.
  */
 public final class LockView implements Lock {
     private static final Duration FOREVER = ChronoUnit.FOREVER.getDuration();
@@ -32,7 +36,12 @@ public final class LockView implements Lock {
         name = Request.canonical(ref);
     }
 
-    /** {@return the current thread's lock, with its token} It throws IllegalMonitorStateException if there is none. */
+    /**
+     * {@return the current thread's lock, with its token} While the thread has locked the name more than once, the
+     * methods that would release the lock throw IllegalStateException.
+     *
+     * @throws IllegalMonitorStateException if the thread has not locked a view of this kind
+     */
     public HeldLock held() {
         return locks.held(name, options);
     }
@@ -64,6 +73,8 @@ public final class LockView implements Lock {
     /**
      * The last unlock is {@link HeldLock#release}, so it claims no success, and throws {@link LockLostException} after
      * a loss. To report an outcome, call {@code held().succeed()} or {@code held().fail(error)} first.
+     *
+     * @throws IllegalMonitorStateException if the thread has not locked a view of this kind. It keeps its other locks.
      */
     @Override
     public void unlock() {
@@ -83,6 +94,10 @@ public final class LockView implements Lock {
         HeldLock outer = locks.covering(name, options).orElse(null);
         if (outer != null) {
             outer.check();
+            if (!ViewLocks.coversRelease(outer.options(), options)) {
+                throw new IllegalStateException("this thread has locked " + name + " without the minHold, untilSuccess "
+                        + "or keepOnFailure of this view; set them on the outer view");
+            }
             locks.add(name, options, outer);
             return true;
         }

@@ -38,9 +38,12 @@ final class ViewLocks {
             entries.computeIfAbsent(Thread.currentThread(), key -> new ArrayList<>())
                     .add(new Entry(name, options, lock));
         } catch (OutOfMemoryError e) {
-            releaseIfUnused(lock);
+            if (!lock.isInView()) {
+                lock.abandon();
+            }
             throw e;
         }
+        lock.enterView();
     }
 
     /** Removes an entry, and releases its lock if that has no other. */
@@ -49,37 +52,26 @@ final class ViewLocks {
         if (own().isEmpty()) {
             entries.remove(Thread.currentThread());
         }
-        releaseIfUnused(entry.lock);
+        entry.lock.leaveView();
     }
 
-    private void releaseIfUnused(HeldLock lock) {
-        List<Entry> all = own();
-        for (int i = 0; i < all.size(); i++) {
-            if (all.get(i).lock == lock) {
-                return;
-            }
-        }
-        lock.release();
-    }
-
-    /** Returns the index of the latest entry of a name, and prefers one for the same kind of lock. */
+    /** Returns the index of the latest entry for this kind of lock on a name. */
     private int latest(String name, LockOptions options) {
         List<Entry> all = own();
-        int found = -1;
+        boolean hasOtherKind = false;
         for (int i = all.size() - 1; i >= 0; i--) {
             Entry entry = all.get(i);
             if (!entry.name.equals(name)) {
                 continue;
             }
-            if (covers(entry.options, options) && covers(options, entry.options)) {
+            if (isSameKind(entry.options, options)) {
                 return i;
             }
-            found = Math.max(found, i);
+            hasOtherKind = true;
         }
-        if (found < 0) {
-            throw new IllegalMonitorStateException("this thread has not locked " + name);
-        }
-        return found;
+        throw new IllegalMonitorStateException(hasOtherKind
+                ? "this thread has locked " + name + " only through a view with other options"
+                : "this thread has not locked " + name);
     }
 
     private List<Entry> own() {
@@ -88,6 +80,17 @@ final class ViewLocks {
 
     private Stream<Entry> of(String name) {
         return own().stream().filter(entry -> entry.name.equals(name));
+    }
+
+    /** Reports whether the release of a lock with {@code held} does what {@code wanted} asks for. */
+    static boolean coversRelease(LockOptions held, LockOptions wanted) {
+        boolean coversMinHold = held.minHoldMs >= wanted.minHoldMs && held.untilSuccess == wanted.untilSuccess;
+        return (wanted.minHoldMs == 0 || coversMinHold) && held.keepOnFailureMs >= wanted.keepOnFailureMs;
+    }
+
+    /** It ignores the options that only say how to get the lock, such as the wait and the reason. */
+    private static boolean isSameKind(LockOptions one, LockOptions other) {
+        return covers(one, other) && covers(other, one) && coversRelease(one, other) && coversRelease(other, one);
     }
 
     private static boolean covers(LockOptions held, LockOptions wanted) {
