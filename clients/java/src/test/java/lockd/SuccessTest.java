@@ -164,9 +164,10 @@ class SuccessTest extends WithNode {
     @Test
     void lostLockIsNeitherASuccessNorAFailure() throws Exception {
         track(ref);
+        String broken = ref + "-broken";
         for (Consumer<HeldLock> release : List.<Consumer<HeldLock>>of(HeldLock::succeed, HeldLock::release)) {
-            HeldLock lock = client.lock(List.of(ref, ref + "-broken"), JOB.toBuilder().interruptOnLoss(false).build());
-            ask("/v1/locks/break", Json.of("ref", ref + "-broken", "token", lock.token(ref + "-broken"), "reason", "x"));
+            HeldLock lock = client.lock(List.of(ref, broken), JOB.toBuilder().interruptOnLoss(false).build());
+            ask("/v1/locks/break", Json.of("ref", broken, "token", lock.token(broken), "reason", "test"));
             lock.lost().get();
             assertThrows(LockLostException.class, () -> release.accept(lock));
             assertEquals("no success, 0 failed", outcomes(ref));
