@@ -75,7 +75,7 @@ export class Client {
 
   /**
    * Is lock for the time of work, whose result it returns. If work returns, that is a success, unless options.signal
-   * has aborted. If work throws, the lock is released with that failure, as by Lock.fail, and the error goes on.
+   * has cancelled it. If work throws, the lock is released with that failure, as by Lock.fail, and the error goes on.
    *
    * The work must be finished when it returns. A generator function is refused with a TypeError before anything is
    * locked. If work returns an iterator, an open stream or an array of pending promises, that TypeError is its failure.

@@ -153,7 +153,7 @@ export class Hold {
 
   /** Releases the lock of a block that returned. A cancelled block may have stopped early, so it claims nothing. */
   finishBlock(): Promise<void> {
-    return this.endOrThrow(this.callerSignal?.aborted ? undefined : { kind: "success" });
+    return this.endOrThrow(this.#isCancelled ? undefined : { kind: "success" });
   }
 
   /** Is end, but rejects if the lock was lost. */
@@ -163,7 +163,7 @@ export class Hold {
   }
 
   #outcomeOfError(error: unknown): Outcome {
-    let isCancelled = Boolean(this.callerSignal?.aborted) && !isTimeout(this.callerSignal?.reason);
+    let isCancelled = this.#isCancelled;
     let failure = "failed";
     try {
       isCancelled ||= isAbort(error as Error);
@@ -191,6 +191,11 @@ export class Hold {
     const advice = "call lock.succeed() when the work has succeeded";
     process.emitWarning(`lockd: ${this.names} was ${UNCLAIMED}, which counts as a failure; ${advice}`);
     return { kind: "failure", failure: UNCLAIMED };
+  }
+
+  /** A timeout does not count, because it may be meant for the waiting alone. */
+  get #isCancelled(): boolean {
+    return Boolean(this.callerSignal?.aborted) && !isTimeout(this.callerSignal?.reason);
   }
 
   get #hasReleaseBegun(): boolean {

@@ -29,7 +29,7 @@ export interface ClientOptions {
 export interface AcquireOptions {
   /** Limits the waiting; 0 only tries. The default is no limit. In an outage, the call fails 3 s later. */
   waitMs?: number;
-  /** Ends the waiting. It releases no lock, but withLock claims no success once it has aborted (rule 29). */
+  /** Ends the waiting. It releases no lock, but a block that it has cancelled is no success (rule 29). */
   signal?: AbortSignal;
   /** Is shown to users who ask who holds the lock. */
   reason?: string;

@@ -70,7 +70,7 @@ const cases = {
     const cancel = new AbortController();
     const timeOut = () => cancel.abort(new DOMException("too late", "TimeoutError"));
     await client.withLock("job", { ...JOB, signal: cancel.signal }, timeOut);
-    assert.equal(await keptFailure("job"), UNCLAIMED);
+    await wantSuccess("job");
   },
 
   async claimOfALostLockThrowsOnce() {
