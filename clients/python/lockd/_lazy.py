@@ -9,7 +9,11 @@ import inspect
 import io
 from collections.abc import AsyncIterator, Coroutine, Iterator
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
+from types import AsyncGeneratorType, CoroutineType, GeneratorType
 from typing import Callable, NoReturn
+
+# These are concrete classes, so that the check of a long list is fast.
+WORK_TYPES = (asyncio.Future, concurrent.futures.Future, CoroutineType, GeneratorType, AsyncGeneratorType)
 
 
 def _is_kind(function: object, test: Callable[[object], bool]) -> bool:
@@ -31,7 +35,11 @@ def refuse_generator_function(function: object) -> None:
 
 
 def refuse_lazy_result(result: object) -> None:
-    """Raises TypeError if the work of a function's result has yet to run. It does not look into containers."""
+    """Raises TypeError if the work of a function's result has yet to run, or that of an item of a container."""
+    if isinstance(result, (list, tuple, set, frozenset, dict)):
+        for item in result.values() if isinstance(result, dict) else result:
+            if isinstance(item, WORK_TYPES):
+                refuse_lazy_result(item)
     if isinstance(result, Coroutine):
         result.close()  # the error says more than Python's warning
         _refuse("a coroutine", "await it in an async function, and decorate that with lockd.AsyncClient")

@@ -92,7 +92,10 @@ async def test_a_lazy_result_is_a_failure() -> None:
             functools.partial(map, print, [1]),
         ],
         "coroutine": [lambda: compute(), lambda: lockd.AsyncClient().lock("never")],
-        "unfinished future": [concurrent.futures.Future, asyncio.Future, lambda: asyncio.create_task(compute())],
+        "unfinished future": [
+            concurrent.futures.Future, asyncio.Future, lambda: asyncio.create_task(compute()),
+            lambda: [1, concurrent.futures.Future()], lambda: {"a": asyncio.create_task(compute())},
+        ],
         "context manager": [contextlib.contextmanager(generate), contextlib.asynccontextmanager(generate_async)],
     }
     refs = (f"job/{number}" for number in itertools.count())
@@ -109,7 +112,7 @@ async def test_an_ordinary_result_is_a_success() -> None:
     task, future = asyncio.create_task(compute()), concurrent.futures.Future()
     future.set_result(await task)
     with lockd.Client(ttl=TTL).lock("other") as lock:
-        ordinary = [None, 1, "text", b"bytes", [1], (1,), {1: 2}, {1}, {1: 2}.items(), range(3), task, future,
+        ordinary = [None, 1, "text", b"bytes", [1], (1,), {1: 2}, {1}, {1: 2}.items(), range(3), task, future, [task],
                     io.BytesIO(b"report"), mock.MagicMock(), mock.AsyncMock(), threading.Lock(), lock, generate]
         for client in lockd.Client(ttl=TTL), lockd.AsyncClient(ttl=TTL):
             for value in ordinary:
