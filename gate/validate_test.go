@@ -57,10 +57,6 @@ func TestCommandsThatTheTableCannotRelyOnAreInvalid(t *testing.T) {
 		return acquire(func(op *gate.Acquire) { op.Wants = wants(names...) })
 	}
 	give := func(gives ...gate.Give) gate.Command { return gate.Command{Op: &gate.Release{Run: "r", Gives: gives}} }
-	outcome := func(op gate.Release) gate.Command {
-		op.Run, op.Gives = "r", []gate.Give{{Name: refName("a")}}
-		return gate.Command{Op: &op}
-	}
 	var many []gate.Name
 	for i := range gate.MaxWants + 1 {
 		many = append(many, refName(strings.Repeat("a", i+1)))
@@ -102,11 +98,6 @@ func TestCommandsThatTheTableCannotRelyOnAreInvalid(t *testing.T) {
 		"nothing released":      give(),
 		"released twice":        give(gate.Give{Name: refName("a")}, gate.Give{Name: refName("b")}, gate.Give{Name: refName("a")}),
 		"released token":        give(gate.Give{Name: refName("a"), Token: gate.MaxToken}),
-		"unknown claim":         outcome(gate.Release{Claim: gate.NoClaim + 1}),
-		"success and failure":   outcome(gate.Release{Claim: gate.ExplicitClaim, Failure: "exit 1"}),
-		"success, unfinished":   outcome(gate.Release{Claim: gate.ExplicitClaim, Unfinished: true}),
-		"no claim and failure":  outcome(gate.Release{Claim: gate.NoClaim, Failure: "exit 1"}),
-		"no claim, unfinished":  outcome(gate.Release{Claim: gate.NoClaim, Unfinished: true}),
 		"downgrade":             {Op: &gate.Downgrade{Run: "r", Name: refName("a"), Mode: 9}},
 		"break of nothing":      {Op: &gate.Break{Token: 1}},
 		"a long address":        {Op: &gate.Break{Name: refName("a")}, Caller: gate.Caller{Address: strings.Repeat("x", gate.MaxClientBytes+1)}},
@@ -122,6 +113,21 @@ func TestCommandsThatTheTableCannotRelyOnAreInvalid(t *testing.T) {
 	} {
 		if err := cmd.Validate(); !errors.Is(err, gate.ErrInvalid) {
 			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestAClaimIsKnownAndIsTheOnlyOutcome(t *testing.T) {
+	for _, op := range []gate.Release{
+		{Claim: gate.NoClaim + 1},
+		{Claim: gate.ExplicitClaim, Failure: "exit 1"},
+		{Claim: gate.ExplicitClaim, Unfinished: true},
+		{Claim: gate.NoClaim, Failure: "exit 1"},
+		{Claim: gate.NoClaim, Unfinished: true},
+	} {
+		op.Run, op.Gives = "r", []gate.Give{{Name: refName("a")}}
+		if err := (&gate.Command{Op: &op}).Validate(); !errors.Is(err, gate.ErrInvalid) {
+			t.Errorf("%+v: %v", op, err)
 		}
 	}
 }
