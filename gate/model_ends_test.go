@@ -24,6 +24,9 @@ func (m *model) release(session gate.SessionID, op *gate.Release) gate.Result {
 		} else {
 			m.letGoOf(op.Run, give)
 		}
+		if has && isKeptFailure(h) && op.Claim == gate.NoClaim && give.Token == 0 { // rule 29
+			has = false
+		}
 		wanting := those(those(own, wantsName(give.Name)), func(r gate.Request) bool {
 			return !namesToken || !r.Deferred || !m.isPrivate(r.Session) || !session.IsZero()
 		})

@@ -12,13 +12,11 @@ import (
 
 // outcomeOf is rule 29 for a release of h that may say nothing about the work.
 func outcomeOf(op gate.Release, h gate.Hold) *gate.Release {
-	isKept := h.Keep != nil && h.Session.IsZero()
-	isLifted := isKept && slices.Contains(op.Gives, gate.Give{Name: h.Name, Token: h.Token})
 	switch {
-	case op.Claim != gate.NoClaim, isLifted:
-	case !isKept && (h.UntilSuccess || h.KeepOnFailure != 0):
+	case op.Claim != gate.NoClaim, h.Keep != nil && h.Session.IsZero():
+	case h.UntilSuccess || h.KeepOnFailure != 0:
 		op.Failure = "released without a claim of success"
-	case isKept, !h.Session.IsZero(), unrepaired(h) != nil:
+	case !h.Session.IsZero(), unrepaired(h) != nil:
 		op.Unfinished = true
 	}
 	return &op

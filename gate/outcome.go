@@ -1,7 +1,5 @@
 package gate
 
-import "slices"
-
 // A SuccessClaim says whether a release claims that the work has succeeded (rule 29).
 type SuccessClaim uint8
 
@@ -28,12 +26,17 @@ func (op *Release) forHold(h *Hold) *Release {
 	}
 	decided := *op
 	switch {
-	case h.IsKept(): // only a caller that has seen the kept hold knows its token
-		decided.Unfinished = !slices.Contains(op.Gives, Give{Name: h.Name, Token: h.Token})
+	case h.IsKept(): // its job has ended before
 	case h.UntilSuccess || h.KeepOnFailure > 0:
 		decided.Failure = unclaimedFailure
 	default:
 		decided.Unfinished = !h.Session.IsZero() || h.Unrepaired != nil
 	}
 	return &decided
+}
+
+// spares reports whether g, a part of op, leaves h alone. A repeated clean-up must not lift the failure that its job
+// has left, and neither must that of a retry which has given up waiting.
+func (op *Release) spares(g Give, h *Hold) bool {
+	return op.Claim == NoClaim && g.Token == 0 && h.isKeptFailure()
 }

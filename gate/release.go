@@ -58,7 +58,8 @@ func (s *state) releasable(cmd *Command, op *Release) (result Result, withdrawn 
 	for _, g := range op.Gives {
 		h := s.liveHoldOf(run, g.Name)
 		isHoldElsewhere := h != nil && g.Token == 0 && s.isElsewhere(from, h.Session)
-		if isHoldElsewhere {
+		isSpared := h != nil && op.spares(g, h)
+		if isHoldElsewhere || isSpared {
 			h = nil
 		}
 		waits := requests.names(g.Name)

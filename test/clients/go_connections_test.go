@@ -39,7 +39,7 @@ func TestLockctlWaitsThroughTwoTokenRotations(t *testing.T) {
 		}
 		return string(out)
 	}
-	lockctl("lock acquire a --run-id holder")
+	lockctl("lock acquire a --run-id holder --persistent")
 	var waiting sync.WaitGroup
 	defer waiting.Wait()
 	waiting.Go(func() { lockctl("run --credentials " + file + " --wait 2m a -- true") })

@@ -93,9 +93,12 @@ func TestAMinorityAnswersThatThereIsNoLeader(t *testing.T) {
 	k = k.only(alone)
 	// Until the node knows, it sends commands to the old leader, and cannot tell what becomes of them.
 	c.Await(maxGap, "the node sees no leader", func() bool { return read[api.Status](k.get("/v1/status")).Leader == nil })
-	for _, path := range []string{"/v1/keys/acquire", "/v1/keys/release"} {
+	for path, body := range map[string]any{
+		"/v1/keys/acquire": api.KeyAcquire{Key: "k", RunID: "other", Persistent: true},
+		"/v1/keys/release": api.KeyRelease{Key: "k", RunID: "other"},
+	} {
 		began := time.Now()
-		p := k.refused(api.CodeNoLeader, path, map[string]string{"key": "k", "run_id": "other"})
+		p := k.refused(api.CodeNoLeader, path, body)
 		if took := time.Since(began); took > callTimeout/2 {
 			t.Errorf("%s: answered after %v", path, took)
 		}

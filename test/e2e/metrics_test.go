@@ -45,8 +45,8 @@ func TestMetricsSayWhatHappensAndAreDocumented(t *testing.T) {
 	c := real.Start(t, binaries, 3, "--snapshot-entries=5", "--snapshot-interval=200ms")
 	leader, followers := c.Leader(), c.Followers()
 	for _, request := range []string{
-		`acquire {"key":"secret","run_id":"broken"}`,
-		`acquire {"key":"secret","run_id":"refused"}`,
+		`acquire {"key":"secret","run_id":"broken","persistent":true}`,
+		`acquire {"key":"secret","run_id":"refused","persistent":true}`,
 		`acquire {"key":"secret","run_id":"next","ttl":"1h","wait":"1h","poll":"0s","persistent":true}`,
 		`acquire {"key":"secret","run_id":"waits","ttl":"1h","wait":"1h","poll":"0s"}`,
 		`break {"key":"secret","token":1,"reason":"test"}`,

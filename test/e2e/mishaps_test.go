@@ -24,7 +24,7 @@ var mishaps = []struct{ name, script, ends string }{
 
 // mishapFunctions make exactly one snapshot due, so that no script deletes one that is being written.
 const mishapFunctions = `
-fill_log() { for i in {1..20}; do "$LOCKCTL" key acquire "k$i" --run-id filler >/dev/null; done; }
+fill_log() { for i in {1..20}; do "$LOCKCTL" key acquire "k$i" --run-id filler --persistent >/dev/null; done; }
 await_snapshot() { until ls -d $DIR/snapshots/*[0-9]; do ((SECONDS < 20)); sleep 0.1; done; sleep 0.5; }
 `
 

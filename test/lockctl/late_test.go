@@ -30,7 +30,7 @@ const (
 var obstacles = map[string]obstacle{
 	"running":    {acquires + `--ttl 1h -- "$NAME"`, releases + `-- "$NAME"`},
 	"once":       {acquires + `--ttl 1h --min-hold 1h -- "$NAME"`, releases + `-- "$NAME"`},
-	"persistent": {acquires + `-- "$NAME"`, releases + `-- "$NAME"`},
+	"persistent": {acquires + `--persistent -- "$NAME"`, releases + `-- "$NAME"`},
 	"blocked":    {acquires + `--ttl 1h --min-hold 1h -- "$NAME" && ` + releases + `-- "$NAME"`, unblocks},
 	"kept": {
 		`! lockctl run --run-id $RUN --keep-on-failure 1h $FLAG "$(echo "$NAME" | sed 's|^-|/-|')" -- false`,
@@ -38,7 +38,7 @@ var obstacles = map[string]obstacle{
 	},
 	"frozen": {`lockctl freeze --reason test -- "$NAME"`, `lockctl unfreeze -- "$NAME"`},
 	"queued": {
-		`lockctl $KIND acquire --run-id first-$RUN -- "$NAME"
+		`lockctl $KIND acquire --persistent --run-id first-$RUN -- "$NAME"
 		for run in a b; do
 			lockctl $KIND acquire --run-id $run-$RUN --ttl 1h --wait 1h -- "$NAME" >/dev/null 2>&1 &
 			echo $! >>waiters
@@ -74,7 +74,7 @@ func newPaste(t *testing.T, addr, kind string, o obstacle) *paste {
 	}}
 	t.Cleanup(func() { p.sh(`kill -KILL $(cat waiters)`) })
 	p.lastWords = suggestion.FindAllString(p.must(o.begin), -1)
-	refusal, _ := p.sh(`lockctl $KIND acquire --run-id other -- "$NAME"`)
+	refusal, _ := p.sh(`lockctl $KIND acquire --persistent --run-id other -- "$NAME"`)
 	p.refusal = suggestion.FindAllString(refusal, -1)
 	for _, line := range suggestion.FindAllString(p.must(`lockctl why $FLAG -- "$NAME"`), -1) {
 		command, _, _ := strings.Cut(line, "  #")
@@ -172,7 +172,7 @@ func tryThreeMoments(t *testing.T, addr, kind string, o obstacle) {
 		p.late("in the next run", command)
 	}
 	p.sh(unblocks)
-	p.sh(`lockctl $KIND acquire --run-id other -- "$NAME"
+	p.sh(`lockctl $KIND acquire --persistent --run-id other -- "$NAME"
 		` + acquires + `--ttl 1h --wait 1h -- "$NAME" >/dev/null 2>&1 &
 		echo $! >>waiters
 		until lockctl $KIND get -- "$NAME" | grep -q " $RUN "; do :; done`)

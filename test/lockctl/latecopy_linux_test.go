@@ -89,7 +89,7 @@ func (c *cables) plugIn() {
 
 func (c *cables) lockctlAcquire(ref string) *exec.Cmd {
 	c.pullsAtAcquire.Store(true)
-	return exec.CommandContext(c.t.Context(), binaries.Lockctl(), "lock", "acquire", "--persistent", ref, "--run-id", ref,
+	return exec.CommandContext(c.t.Context(), binaries.Lockctl(), "lock", "acquire", ref, "--run-id", ref,
 		"--ttl", "1h", "--timeout", "1m", "--addr", strings.Join(c.addrs, ","))
 }
 
@@ -111,7 +111,7 @@ func (c *cables) goAcquire(ref string, plainHTTP bool, timeout time.Duration) {
 	c.pull(c.last.Load())
 	ctx, cancel := context.WithTimeout(c.t.Context(), timeout)
 	defer cancel()
-	_, err := caller.LockAcquire(ctx, api.LockAcquire{Ref: ref, Persistent: true, RunID: ref})
+	_, err := caller.LockAcquire(ctx, api.LockAcquire{Ref: ref, RunID: ref, Persistent: true})
 	if err != nil && ctx.Err() == nil {
 		c.t.Fatal(err)
 	}

@@ -63,7 +63,7 @@ func TestALimitedWaitEndsWithoutAQuorum(t *testing.T) {
 				}
 			}
 			fails(0, "run -n a -- true")
-			fails(0, "key acquire e --run-id e")
+			fails(0, "key acquire e --run-id e --persistent")
 			fails(time.Second, "run --wait 1s b -- true")
 			fails(time.Second, "hold c --reason r --wait 1s")
 			fails(time.Second, "lock acquire d --run-id d --ttl 1m --wait 1s")

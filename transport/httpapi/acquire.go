@@ -69,6 +69,8 @@ func (r *request) acquiringRun(f acquireFields) string {
 	switch {
 	case f.run != "" || r.has("run_id"):
 		r.checkRun(f.run)
+	case f.ttl == 0 && f.session == "" && !f.persistent && !r.has("hold_for") && !r.has("extend"):
+		// checkLifetime has better advice
 	case f.persistent || f.ttl == 0:
 		r.refuseField("run_id", "is missing; only a lock that expires with its ttl needs none, so send ttl or run_id")
 	case f.poll != nil:
@@ -95,6 +97,8 @@ func (r *request) checkLifetime(op *gate.Acquire, f acquireFields) {
 			"cannot be combined with session; send ttl to open a session for this lock alone, or the id of a session")
 	case op.TTL != 0 && f.once.Seq != 0:
 		r.refuseField("ttl", "cannot be combined with seq; open a session with POST /v1/sessions and send its id")
+	case op.TTL != 0 && f.persistent && op.Wait == 0:
+		r.refuseField("ttl", "does not limit a persistent hold, only its wait; send either ttl or persistent")
 	case op.Wait > 0 && !hasLease:
 		r.refuseField("wait", "needs session or ttl, so that the request ends with its client; send one of them")
 	case !hasLease && !f.persistent && op.HoldFor == 0 && !op.Extend && !r.has("session"):

@@ -19,6 +19,8 @@ func TestAnAcquireMustNameItsLifetime(t *testing.T) {
 			h.post("/v1/locks/acquire", `{"ref":"a","run_id":"r"`+fields+"}").is(400).shows("ttl", "persistent")
 			h.post("/v1/keys/acquire", `{"key":"a","run_id":"r"`+fields+"}").is(400).shows("ttl", "persistent")
 		}
+		h.post("/v1/locks/acquire", `{"ref":"a"}`).is(400).shows("ttl", "persistent")
+		h.post("/v1/locks/acquire", `{"ref":"a","run_id":"r","ttl":"1m","persistent":true}`).is(400).shows("either")
 		lifetimes := []string{`"ttl":"1m"`, `"persistent":true`, `"hold_for":"1h"`, `"session":"` + h.open("1m") + `"`}
 		for i, lifetime := range lifetimes {
 			h.post("/v1/locks/acquire", fmt.Sprintf(`{"ref":"%d","run_id":"r",%s}`, i, lifetime)).is(200)
@@ -108,8 +110,10 @@ func TestARequestWhoseRunTheNodeHasMadeEndsWithItsCall(t *testing.T) {
 		synctest.Wait()
 		h.get("/v1/locks/a").is(200).shows(`"waiter_count":1`)
 		h.server.Drain()
-		(<-drained).problem(api.CodeOutcomeUnknown)
-		h.get("/v1/locks/a").is(200).shows(`"waiter_count":0`)
+		if view, _, _, _ := h.node.Stale(); view.Size().Requests != 0 {
+			t.Error("the node could shut down before the request has left the queue")
+		}
+		(<-drained).is(503).shows("send the same body again")
 	})
 }
 

@@ -34,6 +34,8 @@ const (
 	// waitGrace is how long a call without poll outlasts its wait, and how long any call waits for a lock at a node
 	// that knows no leader.
 	waitGrace = 25 * time.Second
+	// drainTimeout limits how long Drain waits.
+	drainTimeout = 2 * time.Second
 	// pingInterval is how long an HTTP/2 connection may be silent before the server pings it, and
 	// pongTimeout how long the client may take to answer.
 	pingInterval = 15 * time.Second

@@ -16,6 +16,9 @@ import (
 // others take any 2xx for a grant. The request stays queued even if the connection breaks (rule 9), unless no caller
 // can know its run.
 func (s *Server) answerQueued(x *exchange, op *operation.Operation, queued *cluster.Reply) *api.Problem {
+	if op.HasNewRun && s.unnamedWaits.Add() {
+		defer s.unnamedWaits.Done()
+	}
 	last, p := s.await(x, op, queued)
 	if last != nil && last.Result.Code != gate.Queued {
 		if receipt := op.Receipt(last.Result); receipt != nil {
@@ -24,8 +27,9 @@ func (s *Server) answerQueued(x *exchange, op *operation.Operation, queued *clus
 		}
 		return x.send(s.executor.Result(op, last))
 	}
-	if op.HasNewRun {
-		s.closePrivateSession(x, op, queued.Result.Session)
+	advice := "send the same body again, to any node"
+	if op.HasNewRun && !s.closePrivateSession(x, op, queued.Result.Session) {
+		advice = "it may still be queued, so send it again with the run_id " + op.Command.Op.(*gate.Acquire).Run
 	}
 	switch {
 	case last == nil:
@@ -33,20 +37,18 @@ func (s *Server) answerQueued(x *exchange, op *operation.Operation, queued *clus
 	case op.Polls:
 		return x.send(s.executor.Result(op, s.executor.WithPresentPlace(last)))
 	}
-	return stillQueued()
-}
-
-// closePrivateSession ends the request, and the hold if it was granted meanwhile. If that fails, the session expires.
-func (s *Server) closePrivateSession(x *exchange, op *operation.Operation, session gate.SessionID) {
-	cmd := &gate.Command{Caller: op.Command.Caller, Session: session, Op: &gate.CloseSession{}}
-	_, _ = s.executor.Do(context.WithoutCancel(x.r.Context()), &operation.Operation{Client: op.Client, Command: cmd})
-}
-
-func stillQueued() *api.Problem {
-	p := api.NewProblem(api.CodeOutcomeUnknown, "no lock was granted yet, and this node cannot wait any longer: "+
-		"it is stopping, or has not heard from a leader in time; send the same body again, to any node")
+	p = api.NewProblem(api.CodeOutcomeUnknown, "the request was not granted yet, and this node cannot wait any longer: "+
+		"it is stopping, or has not heard from a leader in time; "+advice)
 	p.Retryable = true
 	return p
+}
+
+// closePrivateSession ends the request, and the hold if it was granted meanwhile. It reports whether that has worked.
+// Otherwise the session expires.
+func (s *Server) closePrivateSession(x *exchange, op *operation.Operation, session gate.SessionID) bool {
+	cmd := &gate.Command{Caller: op.Command.Caller, Session: session, Op: &gate.CloseSession{}}
+	_, p := s.executor.Do(context.WithoutCancel(x.r.Context()), &operation.Operation{Client: op.Client, Command: cmd})
+	return p == nil
 }
 
 // await returns the final reply to a queued request, or queued if this call cannot wait any longer.

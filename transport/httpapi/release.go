@@ -53,7 +53,7 @@ func (r *request) successClaim(f releaseFields) gate.SuccessClaim {
 		return gate.ImplicitClaim
 	case f.success:
 		return gate.ExplicitClaim
-	case strings.Contains(r.agent, api.AgentLockctl):
+	case strings.HasPrefix(r.agent, api.AgentLockctl):
 		return gate.ImplicitClaim
 	}
 	return gate.NoClaim

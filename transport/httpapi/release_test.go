@@ -24,6 +24,7 @@ func TestOnlyAClaimIsASuccess(t *testing.T) {
 			{release: `,"success":false,"unfinished":true`},
 			{release: `,"session":"SESSION","seq":1`, succeeded: true},
 			{agent: "lockctl", succeeded: true},
+			{agent: "deploy-lockctl.sh"},
 			{acquire: once, failures: 1},
 			{acquire: once, release: `,"unfinished":true`},
 			{acquire: once, release: `,"success":true`, succeeded: true},
@@ -68,9 +69,8 @@ func TestAClaimBesideAnotherOutcomeIsRefused(t *testing.T) {
 func TestACleanUpKeepsAFailureThatOnlyItsTokenLifts(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
 		h.post("/v1/keys/acquire", `{"key":"k","run_id":"r","ttl":"1m","keep_on_failure":"1h"}`).is(200)
-		for range 2 {
-			h.post("/v1/keys/release", `{"key":"k","run_id":"r"}`).is(200).shows(`"kept":true`)
-		}
+		h.post("/v1/keys/release", `{"key":"k","run_id":"r"}`).is(200).shows(`"kept":true`)
+		h.post("/v1/keys/release", `{"key":"k","run_id":"r"}`).problem(api.CodeNotHeld)
 		var state api.KeyState
 		h.get("/v1/keys/k").is(200).read(&state).shows("released without a claim of success")
 		h.post("/v1/keys/release", `{"key":"k","run_id":"r","token":`+text(state.Holders[0].Token)+"}").is(200)

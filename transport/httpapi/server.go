@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"lockd/api"
+	"lockd/internal/waitgroup"
 	"lockd/transport/httpapi/internal/admission"
 	"lockd/transport/httpapi/internal/operation"
 	"lockd/transport/httpapi/internal/readmodel"
@@ -38,6 +39,8 @@ type Server struct {
 	// draining is done when Drain is called.
 	draining context.Context
 	drain    context.CancelFunc
+	// unnamedWaits counts the calls that wait with a run id which the node has made.
+	unnamedWaits waitgroup.Group
 }
 
 // New returns a server for config.Node. It registers its metrics with
@@ -77,8 +80,14 @@ func New(config Config) (*Server, error) {
 
 // Drain prepares the server for http.Server.Shutdown. Calls that wait for a lock return at
 // once, and event streams and streams of requests end. Other requests are served as
-// before. Drain may be called more than once.
-func (s *Server) Drain() { s.drain() }
+// before. Call it before the node shuts down: it waits for drainTimeout at most, until the requests that no caller can
+// repeat have left their queues. Drain may be called more than once.
+func (s *Server) Drain() {
+	s.drain()
+	ctx, cancel := context.WithTimeout(context.Background(), drainTimeout)
+	defer cancel()
+	_ = s.unnamedWaits.Wait(ctx) // the others expire
+}
 
 // Close cuts all streams of requests and waits until their goroutines have ended.
 // Call it after Shutdown or Close of the http.Server, which does not know these
