@@ -22,8 +22,8 @@ import (
 // error of Lock, such as the one of ctx or ErrForbidden. Reason tells observers who leads.
 // Candidates must not share a run.
 //
-// Each term has the outcome that WithLock would record for lead (rule 29). The TTL is 15 s, unless Config.TTL or the
-// TTL option sets another.
+// Each term has the outcome that WithLock would record for lead (rule 29), but a cancelled term reports no error.
+// The TTL is 15 s, unless Config.TTL or the TTL option sets another.
 func (c *Client) Campaign(
 	ctx context.Context, ref string, lead func(context.Context, *Guard) error, opts ...Option,
 ) error {
@@ -56,6 +56,9 @@ func (c *Client) serveTerm(
 	ctx context.Context, guard *Guard, lead func(context.Context, *Guard) error,
 ) (lost bool, err error) {
 	err = runBlock(ctx, guard, lead, func(r report) {
+		if r.failure.Unfinished { // a cancellation is how a term usually ends, so the next leader is not warned
+			r = report{kind: reportUnclaimed}
+		}
 		cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
 		defer cancel()
 		_ = c.leaveBlock(cleanup, guard, r) // it continues in the background

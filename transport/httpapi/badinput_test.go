@@ -66,7 +66,7 @@ var badBodies = []struct{ path, body, field string }{
 	{"/v1/keys/release", `{"key":"k","run_id":"r","token":-1}`, "token"},
 	{"/v1/keys/release", `{"key":"k","run_id":"r","token":9007199254740992}`, "token"},
 	{"/v1/keys/release", `{"key":"k","run_id":"r","wait":"1s"}`, "wait"},
-	{"/v1/keys/release", `{"key":"k","persistent":true}`, "run_id"},
+	{"/v1/keys/release", `{"key":"k"}`, "run_id"},
 	{"/v1/keys/break", `{"key":"k","token":1}`, "reason"},
 	{"/v1/keys/break", `{"key":"k","reason":"x"}`, "token"},
 	{"/v1/keys/break", `{"token":1,"reason":"x"}`, "key"},

@@ -84,6 +84,9 @@ func testOutcomes(t *testing.T, way string) {
 		if way == "Campaign" && name == "lost" {
 			continue // it campaigns again
 		}
+		if way == "Campaign" && name == "cancelled with an error" {
+			want.record = keptUnclaimed
+		}
 		if way == "Campaign" && name == "closed with an error" {
 			want.returns = client.ErrClosed
 		}

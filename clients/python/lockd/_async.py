@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Coroutine, Generator, NoReturn, cast
 from ._base import DECORATOR_ADVICE, F, _BaseClient, _BaseLock
 from ._core import Core, Ticket
 from ._errors import Error
-from ._lazy import is_async, refuse_generator_function, refuse_lazy_result
+from ._lazy import failure_in, is_async, refuse_generator_function
 from ._loop import wake
 from ._options import Request, name
 from ._outcome import CANCELLED, SUCCESS, UNCLAIMED
@@ -240,9 +240,11 @@ class AsyncClient(_BaseClient[PendingLock]):
 
         @functools.wraps(function)
         async def call_locked(*args: Any, **kwargs: Any) -> Any:
-            async with self._acquire(request):
+            async with self._acquire(request) as lock:
                 result = await function(*args, **kwargs)
-                refuse_lazy_result(result)
+                failure = failure_in(result)
+                if failure is not None:
+                    await lock.fail(failure)
             return result
 
         return cast(F, call_locked)

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Generator, NoReturn, cast
 from ._base import DECORATOR_ADVICE, F, _BaseClient, _BaseLock
 from ._cluster import now
 from ._core import Ticket
-from ._lazy import is_async, refuse_generator_function, refuse_lazy_result
+from ._lazy import failure_in, is_async, refuse_generator_function
 from ._options import Request, name
 from ._outcome import CANCELLED, SUCCESS, UNCLAIMED
 from ._query import Holder
@@ -167,9 +167,11 @@ class Client(_BaseClient[Lock]):
 
         @functools.wraps(function)
         def call_locked(*args: Any, **kwargs: Any) -> Any:
-            with self._acquire(request):
+            with self._acquire(request) as lock:
                 result = function(*args, **kwargs)
-                refuse_lazy_result(result)
+                failure = failure_in(result)
+                if failure is not None:
+                    lock.fail(failure)
             return result
 
         return cast(F, call_locked)

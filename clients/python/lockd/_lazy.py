@@ -6,14 +6,16 @@ import asyncio
 import concurrent.futures
 import functools
 import inspect
-import io
-from collections.abc import AsyncIterator, Coroutine, Iterator
+from collections import deque
+from collections.abc import AsyncIterator, Coroutine, Iterable, Iterator
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from types import AsyncGeneratorType, CoroutineType, GeneratorType
 from typing import Callable, NoReturn
 
-# These are concrete classes, so that the check of a long list is fast.
-WORK_TYPES = (asyncio.Future, concurrent.futures.Future, CoroutineType, GeneratorType, AsyncGeneratorType)
+FUTURES = (asyncio.Future, concurrent.futures.Future)
+CONTAINERS = (list, tuple, set, frozenset, deque, dict)
+# Only these items of a container are examined. They are concrete classes, so that a long list is checked quickly.
+NOTABLE = (*FUTURES, *CONTAINERS, CoroutineType, GeneratorType, AsyncGeneratorType)
 
 
 def _is_kind(function: object, test: Callable[[object], bool]) -> bool:
@@ -34,16 +36,37 @@ def refuse_generator_function(function: object) -> None:
         raise TypeError("the body of a generator function would run without the lock; lock inside it")
 
 
-def refuse_lazy_result(result: object) -> None:
-    """Raises TypeError if the work of a function's result has yet to run, or that of an item of a container."""
-    if isinstance(result, (list, tuple, set, frozenset, dict)):
-        for item in result.values() if isinstance(result, dict) else result:
-            if isinstance(item, WORK_TYPES):
-                refuse_lazy_result(item)
+def failure_in(result: object) -> BaseException | None:
+    """Returns the error of a finished future in a function's result, or in its containers.
+
+    It raises TypeError if some of that work has yet to run.
+    """
+    failure: BaseException | None = None
+    parts, seen = [result], {id(result)}
+    for part in parts:
+        _refuse_if_lazy(part)
+        contents: Iterable[object] = ()
+        if isinstance(part, FUTURES):
+            error = asyncio.CancelledError() if part.cancelled() else part.exception()
+            failure = error if failure is None else failure
+        elif isinstance(part, dict):
+            contents = (*part, *part.values())
+        elif isinstance(part, CONTAINERS):
+            contents = tuple(part)
+        for item in contents:
+            if isinstance(item, NOTABLE) and id(item) not in seen:
+                seen.add(id(item))
+                parts.append(item)
+    return failure
+
+
+def _refuse_if_lazy(result: object) -> None:
+    if isinstance(result, CONTAINERS):
+        return
     if isinstance(result, Coroutine):
         result.close()  # the error says more than Python's warning
         _refuse("a coroutine", "await it in an async function, and decorate that with lockd.AsyncClient")
-    if isinstance(result, (asyncio.Future, concurrent.futures.Future)) and not result.done():
+    if isinstance(result, FUTURES) and not result.done():
         _refuse("an unfinished future or task", "wait for it inside the function")
     if _is_lazy_iterator(result):
         _refuse(f"a lazy iterator ({type(result).__name__})", "return a list, or lock where it is consumed")
@@ -55,7 +78,7 @@ def refuse_lazy_result(result: object) -> None:
 def _is_lazy_iterator(value: object) -> bool:
     """A file is an ordinary value. So is a mock, which has the methods of an iterator but is not its own iterator."""
     if isinstance(value, Iterator):
-        return not isinstance(value, io.IOBase) and iter(value) is value
+        return not hasattr(value, "read") and iter(value) is value
     return isinstance(value, AsyncIterator) and value.__aiter__() is value
 
 

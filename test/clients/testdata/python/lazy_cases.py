@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import collections
 import concurrent.futures
 import contextlib
 import functools
@@ -95,6 +96,7 @@ async def test_a_lazy_result_is_a_failure() -> None:
         "unfinished future": [
             concurrent.futures.Future, asyncio.Future, lambda: asyncio.create_task(compute()),
             lambda: [1, concurrent.futures.Future()], lambda: {"a": asyncio.create_task(compute())},
+            lambda: {concurrent.futures.Future(): "a"}, lambda: [(collections.deque([asyncio.Future()]),)],
         ],
         "context manager": [contextlib.contextmanager(generate), contextlib.asynccontextmanager(generate_async)],
     }
@@ -106,6 +108,17 @@ async def test_a_lazy_result_is_a_failure() -> None:
                     await call_locked(client, ref, function)
                 (failure,) = failures(ref)
                 assert failure and cause in failure, (ref, failure)
+
+
+async def test_a_future_that_has_failed_is_a_failure() -> None:
+    failed: concurrent.futures.Future[int] = concurrent.futures.Future()
+    failed.set_exception(OSError("disk full"))
+    refs = (f"job/{number}" for number in itertools.count())
+    for client in lockd.Client(ttl=TTL), lockd.AsyncClient(ttl=TTL):
+        for value, ref in zip([failed, [1, failed]], refs):
+            assert await call_locked(client, ref, lambda value=value: value) is value
+            (failure,) = failures(ref)
+            assert failure and "disk full" in failure, (ref, failure)
 
 
 async def test_an_ordinary_result_is_a_success() -> None:

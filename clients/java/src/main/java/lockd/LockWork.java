@@ -12,7 +12,7 @@ public interface LockWork<T, E extends Exception> {
      * Does the work.
      *
      * @param lock the lock, which the client releases afterwards
-     * @return the result, which may be null. An unfinished future, a stream and a Flow.Publisher are refused.
+     * @return the result, which may be null. Lazy work, such as an unfinished future or a stream, is refused.
      * @throws E if the work fails
      * @throws InterruptedException if the thread is interrupted, as it is when the lock is lost
      */

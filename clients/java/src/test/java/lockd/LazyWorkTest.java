@@ -43,10 +43,13 @@ class LazyWorkTest extends WithNode {
     @Test
     void workThatHasNotRunIsRefusedAsAFailure() throws Exception {
         track(ref);
+        var pending = new CompletableFuture<>();
         Flow.Publisher<String> publisher = subscriber -> { };
         List<Object> results = List.of(new CompletableFuture<>(), new CompletableFuture<>().minimalCompletionStage(),
                 new FutureTask<>(() -> 1), foreign(new CompletableFuture<>()), Stream.of(1), IntStream.of(1), publisher,
-                CompletableFuture.completedFuture(Stream.of(1)), finished(CompletableFuture::new));
+                CompletableFuture.completedFuture(Stream.of(1)), finished(CompletableFuture::new),
+                Stream.of(1).iterator(), List.of("a", List.of(pending)), new Object[] {null, pending},
+                Map.of(pending, "a"), Map.of("a", pending), Optional.of(pending));
         int failures = 0;
         for (Object lazy : results) {
             var refusal = assertThrows(IllegalArgumentException.class, () -> client.withLock(ref, TRY, lock -> lazy));
@@ -64,6 +67,7 @@ class LazyWorkTest extends WithNode {
         var error = new IOException("disk full");
         List<Object> results = List.of(CompletableFuture.failedFuture(error), CompletableFuture.failedStage(error),
                 foreign(CompletableFuture.failedFuture(error)), finished(() -> CompletableFuture.failedFuture(error)),
+                List.of(CompletableFuture.completedFuture(1), CompletableFuture.failedFuture(error)),
                 finished(() -> {
                     throw error;
                 }));
