@@ -94,7 +94,7 @@ class LazyWorkTest extends WithNode {
         var circular = new CompletableFuture<Object>();
         circular.complete(circular);
         List<Object> results = Arrays.asList(null, "text", List.of(1), Map.of(1, 2), new int[1], Optional.empty(),
-                Path.of("a"), List.of(1).iterator(), CompletableFuture.completedFuture(1), circular,
+                Path.of("a"), List.of(circular), CompletableFuture.completedFuture(1), circular,
                 CompletableFuture.completedStage(1), foreign(CompletableFuture.completedFuture(1)), finished(() -> 1));
         for (int i = 0; i < results.size(); i++) {
             String name = ref + "/" + i;
