@@ -105,7 +105,9 @@ var layers = map[string]layer{
 		never:   []string{"net/http", "log", "log/slog"},
 	},
 	"transport/httpapi": {
-		inside:  []string{"api", "cluster", "fsm/access", "fsm/membership", "gate", "web", backup, memberid, usertoken},
+		inside: []string{
+			"api", "cluster", "fsm/access", "fsm/membership", "gate", "web", backup, memberid, usertoken, waitgroup,
+		},
 		outside: []string{hclog, prom},
 		never:   []string{"log/slog"},
 	},
