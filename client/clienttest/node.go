@@ -44,7 +44,7 @@ func Start(tb testing.TB) *Node {
 	listen, peer := freeAddresses(tb)
 	var log bytes.Buffer
 	cmd := exec.Command("lockd", "--data-dir", filepath.Join(dir, "data"), "--socket", filepath.Join(dir, "socket"),
-		"--listen", listen, "--peer-listen", peer)
+		"--listen", listen, "--peer-listen", peer, "--initial-cluster", "n1="+peer)
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "LOCKD_") })
 	cmd.Stdout, cmd.Stderr = &log, &log
 	if err := cmd.Start(); err != nil {

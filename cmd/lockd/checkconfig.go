@@ -31,7 +31,7 @@ func (p *program) checkConfigCommand() *cli.Command {
 		Description: "check-config reads the same flags, variables and file as lockd, " +
 			"and may run while the node does. " +
 			"The exit code is 64 for a mistake in the settings, and 1 if the data directory prevents a start.",
-		Flags: loader.Flags(), OnUsageError: onUsageError,
+		Flags: append(loader.Flags(), loader.DevFlag()), OnUsageError: onUsageError,
 		Action: func(c *cli.Context) error {
 			settings, err := loader.Load(c, p.env)
 			if err != nil {
@@ -90,6 +90,9 @@ func (p *program) checkConfig(ctx context.Context, n *node) error {
 		return err
 	}
 	member := "none yet"
+	if identity == nil && n.dir.NeedsSetup() {
+		member += ", so the first start must be 'lockd init' or 'lockd join'"
+	}
 	if identity != nil && identity.HasBegun() {
 		member = fmt.Sprintf("%s of cluster %s", memberid.Name(identity.ID), identity.Cluster)
 	}

@@ -16,6 +16,7 @@ import (
 )
 
 const usageText = `lockd [flags]
+lockd --dev [flags]
 lockd init [flags]
 lockd join [flags] ADDRESS [TOKEN]
 lockd check-config [flags]
@@ -25,10 +26,12 @@ lockd set-aside [flags]
 lockd key`
 
 const description = `Without flags, lockd reads its settings from /etc/lockd/lockd.yaml and keeps its files in
-/var/lib/lockd. If there is no such file, it runs a cluster of one node on loopback and
-keeps its files in ./lockd-data.
+/var/lib/lockd. If there is no such file, it keeps them in ./lockd-data.
 
-You can give every flag as a variable (--data-dir: LOCKD_DATA_DIR) or as a key of
+Only init, --initial-cluster and --dev create a cluster. To try lockd, run 'lockd --dev':
+a throw-away node on loopback.
+
+You can give every flag except --dev as a variable (--data-dir: LOCKD_DATA_DIR) or as a key of
 the YAML file that --config names (data-dir: /var/lib/lockd). A flag overrides a
 variable, and a variable overrides the file.
 
@@ -53,7 +56,7 @@ func (p *program) app() *cli.App {
 		UsageText:       usageText,
 		Description:     description,
 		Version:         buildinfo.Describe(version),
-		Flags:           loader.Flags(),
+		Flags:           append(loader.Flags(), loader.DevFlag()),
 		HideHelpCommand: true,
 		Writer:          p.stdout,
 		ErrWriter:       p.log,
@@ -95,7 +98,7 @@ func (p *program) setupCommand(command *cli.Command, write func(*cli.Context, *e
 		if err != nil {
 			return err
 		}
-		n.dir.Force, n.dir.HasForceFlag = c.Bool("force"), true
+		n.dir.Force = c.Bool("force")
 		if err := write(c, n.dir); err != nil {
 			return err
 		}

@@ -1,6 +1,6 @@
 // Command lockd runs one node of a lockd cluster.
 //
-// Without flags it is a cluster of one node on loopback. It keeps its files in
+// With --dev it is a cluster of one node on loopback. It keeps its files in
 // ./lockd-data and serves its API on http://127.0.0.1:7410, where lockctl looks first.
 //
 // The exit code is 0 after a graceful stop, 64 for a mistake in the configuration, 75 if 'lockd restart'

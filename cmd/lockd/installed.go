@@ -27,16 +27,19 @@ func (p *program) installedConfig() *config.Config {
 // loadConfig returns the configuration of a lockd that starts now with these flags and variables.
 func (p *program) loadConfig(flags, env []string) (loaded *config.Config, err error) {
 	loader := &config.Loader{Installation: p.installation}
-	app := &cli.App{Flags: loader.Flags(), Writer: io.Discard, HideHelp: true, Action: func(c *cli.Context) (err error) {
-		loaded, err = loader.Load(c, env)
-		return err
-	}}
+	app := &cli.App{
+		Flags: append(loader.Flags(), loader.DevFlag()), Writer: io.Discard, HideHelp: true,
+		Action: func(c *cli.Context) (err error) {
+			loaded, err = loader.Load(c, env)
+			return err
+		},
+	}
 	err = app.Run(append([]string{"lockd"}, flags...))
 	return loaded, err
 }
 
 // loadToServe is load for a command that runs a node. A flag keeps lockd from reading the installed file. On
-// a member, the node would then found a second cluster that takes the member's place, and grants its locks.
+// a member, the node could then found a second cluster that takes the member's place, and grants its locks.
 func (p *program) loadToServe(c *cli.Context, loader *config.Loader) (*node, error) {
 	n, err := p.load(c, loader)
 	if err != nil || n.config.Source.Installed {

@@ -82,7 +82,7 @@ func TestANodeServesItsUnixSocketAndSurvivesHangups(t *testing.T) {
 	ended := make(chan int, 1)
 	go func() {
 		ended <- run(ctx, []string{
-			"lockd", "--data-dir", filepath.Join(folder, "data"), "--socket", path,
+			"lockd", "--dev", "--data-dir", filepath.Join(folder, "data"), "--socket", path,
 			"--listen", "127.0.0.1:0", "--advertise", "http://127.0.0.1:1",
 			"--peer-listen", "127.0.0.1:0", "--peer-advertise", "127.0.0.1:1",
 		}, []string{"NOTIFY_SOCKET=" + notify}, io.Discard, &log)

@@ -70,7 +70,7 @@ func TestTheErrorForATakenPortSaysWhatToDo(t *testing.T) {
 	defer taken.Close()
 	free := fmt.Sprintf("127.0.0.1:%d", real.Ports(t, 1))
 	for _, flags := range [][2]string{{"--listen", "--peer-listen"}, {"--peer-listen", "--listen"}} {
-		said := lockd(t, 1, nil, flags[0]+"="+taken.Addr().String(), flags[1]+"="+free)
+		said := lockd(t, 1, nil, "--dev", flags[0]+"="+taken.Addr().String(), flags[1]+"="+free)
 		if !strings.Contains(said, "give another "+flags[0]) {
 			t.Errorf("%s", said)
 		}

@@ -47,7 +47,7 @@ const newConnections = `n1,n2,n3$ close() { iptables -A INPUT -p tcp --syn --dpo
 
 const rootOnAMember = `n1$ systemctl stop lockd
 	n1$ refused 'this machine is a member.*--config' timeout 10 lockd --log-level debug && test ! -e lockd-data
-	n1$ mkdir /run/lockd; lockd --data-dir apart & until test -S apart/lockd.sock -o -S /run/lockd/lockd.sock; do sleep 0.1; done
+	n1$ mkdir /run/lockd; lockd --dev --data-dir apart & until test -S apart/lockd.sock -o -S /run/lockd/lockd.sock; do sleep 0.1; done
 	n1$ test ! -e /run/lockd/lockd.sock && kill $! && wait $!
 	n1$ chown root /var/lib/lockd/wal/*
 	n1$ refused 'belongs to root.*chown -R lockd: /var/lib/lockd' lockd check-config

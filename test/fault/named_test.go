@@ -2,20 +2,18 @@ package fault
 
 import "testing"
 
-// The other members keep calling n3, whose disk is gone. Its first start elsewhere must still work.
+// The disk of n3 is gone.
 const emptiedMember = `n3$ systemctl stop lockd && mv /var/lib/lockd/cluster.json /run/ && mkdir /run/empty
-	n3$ guarded() { refused 'contacting this machine.*is empty: mount the volume.*member replace' timeout 20 "$@"; }
-	n3$ printf 'data-dir: /run/empty\n' >/etc/lockd/n3.yaml && guarded lockd --config /etc/lockd/n3.yaml
-	n3$ guarded lockd --data-dir /run/empty --name n3
-	n3$ guarded lockd --data-dir /run/empty --peer-advertise 10.0.0.3:7411
-	n3$ guarded lockd --data-dir /run/empty --log-format json
-	n3$ guarded env LOCKD_PEER_LISTEN=10.0.0.3:7411 lockd --data-dir /run/empty
+	n3$ empty() { refused 'belongs to no cluster.*mount the volume.*member replace' timeout 20 "$@"; }
+	n3$ printf 'data-dir: /run/empty\n' >/etc/lockd/n3.yaml && empty lockd --config /etc/lockd/n3.yaml
+	n3$ empty lockd --data-dir /run/empty
+	n3$ refused 'is for the installed one' timeout 20 lockd --dev --data-dir /var/lib/lockd
 	n3$ test -z "$(ls /run/empty)" && mv /run/cluster.json /var/lib/lockd/ && systemctl start lockd
 	n1? lockctl check`
 
 // n1 also runs the only node of a second cluster, which has the same name.
 const secondCluster = `n1$ printf 'data-dir: /run/b\nlisten: 10.0.0.1:7510\npeer-advertise: 10.0.0.1:7511\n' >b.yaml
-	n1$ lockd --config b.yaml &>b.log & second=$!
+	n1$ lockd --config b.yaml --initial-cluster n1=10.0.0.1:7511 &>b.log & second=$!
 	n1? lockctl --addr unix:/run/b/lockd.sock user add ci --allow admin --file b.lockd
 	n1$ starts() { echo $(journalctl | grep -c 'lockd: serving') $(grep -c 'lockd: serving' b.log); }`
 

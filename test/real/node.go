@@ -132,11 +132,7 @@ func (n *Node) args() []string {
 		"--listen=" + strings.TrimPrefix(strings.TrimPrefix(n.URL, "https://"), "http://"),
 		"--peer-listen=" + cmp.Or(n.PeerListen, n.PeerAddr),
 		"--cluster-key=" + n.cluster.key, "--socket=" + n.Socket(),
-	}
-	// With these two, the first start of a single node would listen for former members for two seconds.
-	isThrowAway := len(n.cluster.Nodes) == 1 && n.Name == "n1" && n.PeerListen == ""
-	if !isThrowAway {
-		args = append(args, "--name="+n.Name, "--initial-cluster="+n.cluster.list())
+		"--name=" + n.Name, "--initial-cluster=" + n.cluster.list(),
 	}
 	if n.Command != "" {
 		args = slices.Insert(args, 0, n.Command)

@@ -37,7 +37,7 @@ def node(program: str = "lockd") -> Iterator[str]:
     env = {name: value for name, value in os.environ.items() if not name.startswith("LOCKD_")}
     with tempfile.TemporaryDirectory(prefix="lockd") as folder, open(f"{folder}/log", "wb") as log:
         command = [program, f"--data-dir={folder}/data", f"--socket={folder}/socket",
-                   f"--listen={listen}", f"--peer-listen={peer}"]
+                   f"--listen={listen}", f"--peer-listen={peer}", f"--initial-cluster=n1={peer}"]
         with subprocess.Popen(command, env=env, stdin=subprocess.DEVNULL, stdout=log, stderr=log) as process:
             try:
                 deadline = now() + START_WAIT

@@ -42,7 +42,10 @@ function isReady(url: string): Promise<boolean> {
 export async function startTestNode(program = "lockd"): Promise<TestNode> {
   const [[listen, peer], folder] = [await freeAddresses(), mkdtempSync(`${tmpdir()}/lockd`)];
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("LOCKD_")));
-  const flags = [`--data-dir=${folder}/data`, `--socket=${folder}/socket`, `--listen=${listen}`, `--peer-listen=${peer}`];
+  const flags = [
+    `--data-dir=${folder}/data`, `--socket=${folder}/socket`,
+    `--listen=${listen}`, `--peer-listen=${peer}`, `--initial-cluster=n1=${peer}`,
+  ];
   const child = spawn(program, flags, { env, stdio: ["ignore", "ignore", "pipe"] });
   const [url, before, kill] = [`http://${listen}`, { ...process.env }, () => child.kill("SIGKILL")];
   const variables = { LOCKD_ADDR: url, LOCKD_CREDENTIALS: "", LOCKD_CACERT: "" };

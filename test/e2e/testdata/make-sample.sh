@@ -104,7 +104,7 @@ allow-host: locks.example.com
 snapshot-bytes: 64MB
 EOF
 
-start --snapshot-entries 1 --snapshot-interval 100ms
+start --initial-cluster "n1=127.0.0.1:$((port + 1))" --snapshot-entries 1 --snapshot-interval 100ms
 post keys/acquire '{"key":"slots","persistent":true,"run_id":"first","limit":3}'
 post locks/acquire '{"ref":"prod","scope":"tree","persistent":true,"run_id":"second"}'
 post locks/acquire '{"ref":"prod/db","run_id":"third","ttl":"24h","wait":"24h","poll":"0s"}'

@@ -23,7 +23,7 @@ const minMultiplier, maxMultiplier = 0.5, 100
 func (l *Loader) check() error {
 	for _, step := range []func() error{
 		l.checkValues, l.parseLog, l.config.Client.check, l.config.Peer.check,
-		l.parseMembers, l.parseHosts, l.parseProxies, l.checkTypos,
+		l.parseMembers, l.parseHosts, l.parseProxies, l.checkTypos, l.checkDev,
 	} {
 		if err := step(); err != nil {
 			return err

@@ -33,6 +33,7 @@ type Config struct {
 	// LogJSON is true with --log-format json.
 	LogJSON          bool
 	TimingMultiplier float64
+	Dev              bool
 
 	Client    ClientPort
 	Peer      PeerPort

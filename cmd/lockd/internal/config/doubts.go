@@ -69,6 +69,9 @@ func (l *Loader) adoptFlagsBeforeCommand(c *cli.Context) error {
 // the other flags that have no effect.
 func (l *Loader) checkFlagsBeforeCommand(c *cli.Context) error {
 	names, program := l.flagsBeforeCommand(c)
+	if program != nil && program.Bool("dev") {
+		return fmt.Errorf("--dev runs a throw-away node, so it cannot come before %q", c.Command.Name)
+	}
 	for _, name := range names {
 		if slices.Equal(arguments(program, []string{name}), arguments(c, []string{name})) {
 			continue

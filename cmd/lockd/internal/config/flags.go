@@ -52,7 +52,7 @@ func (l *Loader) nodeFlags() []cli.Flag {
 			Usage: "where another member is now, as `NAME=HOST:PORT`, if all have moved at once; repeatable"},
 		&cli.StringFlag{Name: "initial-cluster", Destination: &l.initialCluster,
 			Usage: "create a cluster with the 1, 3 or 5 members of `LIST`, the same on each: " +
-				"n1=host:port,n2=host:port,n3=host:port (default: this node alone)"},
+				"n1=host:port,n2=host:port,n3=host:port"},
 		&cli.StringFlag{Name: "cluster-key", Destination: &c.ClusterKey,
 			Usage: "the `FILE` with the secret that all members share (default: cluster.key in --data-dir)"},
 		&cli.BoolFlag{Name: "insecure", Destination: &c.Client.Insecure, DisableDefaultText: true,

@@ -68,6 +68,9 @@ func (l *Loader) read(c *cli.Context, env []string) error {
 	given := slices.DeleteFunc(c.LocalFlagNames(), func(name string) bool { return !slices.Contains(l.settings, name) })
 	l.config.Source = Source{Installation: l.Installation, Args: arguments(c, given), origins: map[string]origin{}}
 	l.config.Source.Flags = slices.Clone(given)
+	if l.config.Dev {
+		l.config.Source.Args = append(l.config.Source.Args, "--dev")
+	}
 	if err := l.setFromEnv(c, env); err != nil {
 		return err
 	}
@@ -107,7 +110,7 @@ func (l *Loader) useInstalledFile(given []string) error {
 	}
 	source, installed := &l.config.Source, l.Installation.ConfigFile
 	switch {
-	case l.file != "" || !datadir.Exists(installed):
+	case l.file != "" || l.config.Dev || !datadir.Exists(installed):
 	case len(given) == 0:
 		l.file, source.WithoutFlags = installed, true
 		source.Args = nil // any flag would keep the next lockd from reading the installed file

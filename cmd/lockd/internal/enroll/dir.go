@@ -23,8 +23,7 @@ type Dir struct {
 	// it before they write, when the addresses are resolved. The caller may set it.
 	CheckHost func() error
 	// Force has Init, Restore and Recover ignore the nodes that only call this machine, or have another key.
-	// HasForceFlag says that the operator could ask for that.
-	Force, HasForceFlag bool
+	Force bool
 
 	config           *config.Config
 	stdout           io.Writer

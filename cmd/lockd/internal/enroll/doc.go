@@ -8,10 +8,9 @@
 //	restore.go  lockd init --from  founds one from a backup
 //	recover.go  lockd recover      founds one from the data of a surviving member
 //	floor.go                       says where the tokens of those two begin
-//	open.go     lockd              reads the files; an empty directory founds a cluster, or follows
-//	                               --initial-cluster
+//	open.go     lockd              reads the files; an empty directory needs --initial-cluster or --dev
 //
-// guard.go keeps all of them from harming a cluster that still runs.
+// guard.go keeps init and recover from harming a cluster that still runs.
 // Before join writes anything, reach.go checks the network in both directions. repeat.go has what init
 // and join do on a machine that is a member already. inspect.go serves 'lockd check-config', and
 // setaside.go serves 'lockd set-aside'. If a log entry hits a bug, drop.go tells the operator what recover

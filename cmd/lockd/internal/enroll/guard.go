@@ -14,7 +14,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"lockd/cluster/datadir"
-	"lockd/cmd/lockd/internal/config"
 	"lockd/internal/chans"
 	"lockd/internal/clusterkey"
 	"lockd/internal/memberid"
@@ -24,13 +23,7 @@ import (
 // Before a command founds a cluster, or advises to give data up, it finds out which other nodes run.
 
 // forceAdvice follows a refusal that rests on a node which has not shown a log under the cluster key.
-func (d *Dir) forceAdvice() string {
-	if !d.HasForceFlag {
-		return "If that node has nothing to do with these locks, stop it, " +
-			"or give this one another port with --peer-listen"
-	}
-	return "If that node has nothing to do with these locks, add --force"
-}
+const forceAdvice = "If that node has nothing to do with these locks, add --force"
 
 // setAsideFirst precedes rejoinAdvice if the directory contains a restore or a recovery that was a mistake.
 const setAsideFirst = "run 'lockd set-aside' here, then "
@@ -81,7 +74,7 @@ func (d *Dir) checkAlone(replies []reply, advice func(reply) string) error {
 			return fmt.Errorf("cannot ask whether a member runs, so nothing was changed: %w", r.err)
 		case errors.Is(r.err, clusterkey.ErrUnknownKey) && !d.Force:
 			return fmt.Errorf("a node with another cluster key answers at %s, so nothing was changed: "+
-				"compare the key files, then %s. %s", r.address, advice(r), d.forceAdvice())
+				"compare the key files, then %s. %s", r.address, advice(r), forceAdvice)
 		case r.ClusterID != "" && r.HasBegun:
 			return fmt.Errorf("%s answers at %s, so nothing was changed: %s", r.ID, r.address, advice(r))
 		}
@@ -90,10 +83,10 @@ func (d *Dir) checkAlone(replies []reply, advice func(reply) string) error {
 }
 
 // checkNoCluster returns an error if this machine, which has no data, belongs to a cluster that still runs.
-// It asks the members that the configuration lists, and listens at the address listen for members that miss
-// this one. advice is the next step in that case.
-func (d *Dir) checkNoCluster(ctx context.Context, listen, advice string) error {
-	c := d.config
+// It asks the members that the configuration lists, and listens for members that miss this one, because a
+// playbook repeats init on a reinstalled machine. advice is the next step in that case.
+func (d *Dir) checkNoCluster(ctx context.Context, advice string) error {
+	c, listen := d.config, d.config.Peer.Listen
 	id, idErr := memberid.New(c.Name, rand.Reader)
 	keys, err := clusterkey.ReadFile(c.KeyPath())
 	if err != nil {
@@ -118,7 +111,7 @@ func (d *Dir) checkNoCluster(ctx context.Context, listen, advice string) error {
 		if callers := port.Outsiders(); len(callers) > 0 {
 			return fmt.Errorf("%s is contacting this machine as a member of its cluster. "+
 				"A second cluster would grant the same locks, so nothing was changed: %s. %s",
-				callers[len(callers)-1], advice, d.forceAdvice())
+				callers[len(callers)-1], advice, forceAdvice)
 		}
 	}
 	for _, r := range replies {
@@ -128,41 +121,6 @@ func (d *Dir) checkNoCluster(ctx context.Context, listen, advice string) error {
 		}
 	}
 	return nil
-}
-
-// checkFirstStart is checkNoCluster for a node that starts with an empty directory, and would create a cluster
-// of one.
-func (d *Dir) checkFirstStart(ctx context.Context) error {
-	c := d.config
-	advice := fmt.Sprintf("%s is empty: mount the volume that has the data. If it is lost, %s",
-		c.DataDir, d.rejoinAdvice())
-	switch {
-	case d.isThrowAway():
-		return nil
-	case d.isAddressGiven:
-		return d.checkNoCluster(ctx, c.Peer.Listen, advice)
-	}
-	// init or join may have chosen the member's address, and stored it in the directory.
-	err := d.checkNoCluster(ctx, ":"+config.DefaultPeerPort, advice)
-	if errors.Is(err, syscall.EADDRINUSE) { // members would call that other node
-		return nil
-	}
-	return err
-}
-
-// isThrowAway reports whether the node starts as those of tests and first tries do, which must not wait for
-// listenTime.
-func (d *Dir) isThrowAway() bool {
-	c := d.config
-	switch {
-	case c.NameGiven, c.Source.File != "", len(c.Peer.Contacts) > 0, c.IsExposed():
-		return false
-	case d.isAddressGiven:
-		return c.Socket != ""
-	}
-	// A slow machine may set LOCKD_TIMING_MULTIPLIER for all its nodes.
-	isOther := func(setting string) bool { return setting != "data-dir" && setting != "timing-multiplier" }
-	return !slices.ContainsFunc(c.Source.Given(), isOther)
 }
 
 // rejoinAdvice says how a machine without data gets back into its cluster.

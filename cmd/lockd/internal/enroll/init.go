@@ -64,7 +64,7 @@ func (d *Dir) prepareFounder(ctx context.Context, want datadir.Identity) (*datad
 	if isRepeat {
 		advice = setAsideFirst + advice
 	}
-	if err := d.checkNoCluster(ctx, c.Peer.Listen, advice); err != nil {
+	if err := d.checkNoCluster(ctx, advice); err != nil {
 		return nil, err
 	}
 	if !isRepeat {

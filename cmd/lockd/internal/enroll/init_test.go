@@ -3,14 +3,11 @@ package enroll
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
-	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
-	"syscall"
 	"testing"
 
 	"lockd/cluster/datadir"
@@ -94,22 +91,6 @@ func TestOnlyALoneFounderGivesUpAnAddressThatItHasGuessed(t *testing.T) {
 		adopted, err := m.AdoptAddress(c.suggested)
 		if got := book.Address(self); err != nil || got != c.want || adopted != (got != first) {
 			t.Errorf("%s: %s, %v, %v", name, got, adopted, err)
-		}
-	}
-}
-
-func TestAThrowAwayNodeDoesNotListenForFormerMembers(t *testing.T) {
-	for _, isNamed := range []bool{false, true} {
-		taken, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer taken.Close()
-		c := &config.Config{Name: "n1", NameGiven: isNamed, DataDir: t.TempDir(), Socket: "socket"}
-		c.Peer.Listen = taken.Addr().String()
-		_, err = NewDir(c, new(bytes.Buffer), func() bool { return false }).Open(t.Context(), nil)
-		if hasListened := errors.Is(err, syscall.EADDRINUSE); hasListened != isNamed {
-			t.Errorf("with a name: %v, but the result is %v", isNamed, err)
 		}
 	}
 }

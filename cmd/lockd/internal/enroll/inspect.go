@@ -47,7 +47,10 @@ func (d *Dir) Inspect() (*datadir.Identity, error) {
 			keyErr = fmt.Errorf("%w: --cluster-key: %w", config.ErrUsage, err)
 		}
 	}
-	return identity, errors.Join(keyErr, host.Resolve(c, known))
+	if err := host.Resolve(c, known); err != nil {
+		return identity, errors.Join(keyErr, err)
+	}
+	return identity, errors.Join(keyErr, c.CheckDev())
 }
 
 // checkComplete returns an error if the identity or the votes are there without the other.

@@ -39,7 +39,7 @@ const (
 	maxBuildAge = 10 * maxDataAge
 	// askTimeout is how long a command waits for another member, a slow name server included.
 	askTimeout = 6 * time.Second
-	// listenTime is how long a founder listens for the members of an existing cluster. They call a missing
+	// listenTime is how long init listens for the members of an existing cluster. They call a missing
 	// member once a second, or every two seconds while another machine is switched off.
 	listenTime = 2200 * time.Millisecond
 )

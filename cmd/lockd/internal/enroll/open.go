@@ -17,8 +17,9 @@ import (
 // It may wait until they respond.
 type DecideFunc func(ctx context.Context, id string, keys *KeyFile) (*bootstrap.Decision, error)
 
-// Open reads the member from the directory and announces its peer address. An empty directory first
-// becomes that of a new member. With several nodes in --initial-cluster, Open calls decide for that.
+// Open reads the member from the directory and announces its peer address. With --initial-cluster or
+// --dev, an empty directory first becomes that of a new member. With several nodes in that list, Open calls
+// decide for that.
 func (d *Dir) Open(ctx context.Context, decide DecideFunc) (*Member, error) {
 	c := d.config
 	if err := cmp.Or(d.checkAccess(), d.lockIfExists()); err != nil {
@@ -39,6 +40,9 @@ func (d *Dir) Open(ctx context.Context, decide DecideFunc) (*Member, error) {
 		return nil, err
 	}
 	if err := c.ResolveAddresses(m.Book.Address(identity.ID)); err != nil {
+		return nil, err
+	}
+	if err := c.CheckDev(); err != nil {
 		return nil, err
 	}
 	if err := m.Book.Announce(c.Peer.Advertise); err != nil {
@@ -103,14 +107,11 @@ func (d *Dir) newIdentity(ctx context.Context, last *datadir.Identity, decide De
 	if err := c.ResolveAddresses(""); err != nil {
 		return nil, err
 	}
-	noCluster := fmt.Errorf("%s is empty, so this machine belongs to no cluster: mount the volume that has the "+
-		"data. If it is lost, run 'lockctl member replace NAME' on another member. For a new cluster, "+
-		"run 'lockd init' on the first machine and 'lockd join' on the others", c.DataDir)
-	switch {
-	case c.Source.Installed && len(c.Peer.Founders) <= 1:
-		return nil, noCluster
-	case len(c.Peer.Founders) <= 1:
-		if err := d.checkFirstStart(ctx); err != nil {
+	if d.NeedsSetup() {
+		return nil, d.explainEmpty()
+	}
+	if len(c.Peer.Founders) <= 1 {
+		if err := c.CheckDev(); err != nil {
 			return nil, err
 		}
 		return d.foundAlone(datadir.Identity{Cluster: clusterid.New()})
@@ -128,7 +129,7 @@ func (d *Dir) newIdentity(ctx context.Context, last *datadir.Identity, decide De
 		return nil, err
 	}
 	if decision.Founds && c.Source.WithoutFlags {
-		return nil, noCluster
+		return nil, d.explainEmpty()
 	}
 	if last != nil && last.Cluster == decision.ClusterID && memberid.Name(last.ID) == c.Name {
 		return last, nil
@@ -140,4 +141,21 @@ func (d *Dir) newIdentity(ctx context.Context, last *datadir.Identity, decide De
 		}
 	}
 	return &identity, d.create(identity, nil, decision.Book)
+}
+
+// NeedsSetup reports whether the node refuses to start on an empty directory. That directory may belong to a member
+// that has lost its disk, and a second cluster would grant the same locks.
+func (d *Dir) NeedsSetup() bool {
+	c := d.config
+	if c.Source.Installed { // a list of one would stay in the file after other members have joined
+		return len(c.Peer.Founders) <= 1
+	}
+	return len(c.Peer.Founders) == 0 && !c.Dev
+}
+
+func (d *Dir) explainEmpty() error {
+	return fmt.Errorf("%s is empty, so this machine belongs to no cluster. "+
+		"If it was a member, mount the volume that has the data. If that is lost, %s. "+
+		"For a new cluster, run 'lockd init' on the first machine and 'lockd join' on the others. "+
+		"For a throw-away node, run 'lockd --dev'", d.config.DataDir, d.rejoinAdvice())
 }

@@ -34,7 +34,8 @@ public final class TestNode implements AutoCloseable {
             folder = Files.createTempDirectory("lockd");
             url = "http://127.0.0.1:" + listen.getLocalPort();
             command.command("lockd", "--data-dir=" + folder.resolve("data"), "--socket=" + folder.resolve("socket"),
-                    "--listen=127.0.0.1:" + listen.getLocalPort(), "--peer-listen=127.0.0.1:" + peer.getLocalPort());
+                    "--listen=127.0.0.1:" + listen.getLocalPort(), "--peer-listen=127.0.0.1:" + peer.getLocalPort(),
+                    "--initial-cluster=n1=127.0.0.1:" + peer.getLocalPort());
         }
         command.environment().keySet().removeIf(name -> name.startsWith("LOCKD_"));
         try {
