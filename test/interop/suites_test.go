@@ -102,7 +102,20 @@ func prepareScripts(t *testing.T, p pairing) (args, env []string) {
 		t.Fatalf("%s has no %s, beside which this test sets ContinueOnError", harness, field)
 	}
 	added := fmt.Sprintf(`ContinueOnError: os.Getenv(%q) != "", `, continueVariable)
-	return []string{overlay(t, filepath.Join(p.tree, harness), strings.Replace(text, field, added+field, 1))}, nil
+	edits := harnessEdits(t, p)
+	edits[harness] = strings.Replace(text, field, added+field, 1)
+	return []string{overlay(t, p.tree, edits)}, nil
+}
+
+// harnessEdits returns the files of the release's harness that today's lockd needs changed, with their new texts.
+// The harness of 0.9.0 starts a single node without --initial-cluster, which creates no cluster today.
+func harnessEdits(t *testing.T, p pairing) map[string]string {
+	if !p.isOld || lastRelease.Version != "0.9.0" {
+		return map[string]string{}
+	}
+	const file = "test/real/node.go"
+	text := strings.Replace(read(t, p.tree, file), "isThrowAway := ", "isThrowAway := false && ", 1)
+	return map[string]string{file: text}
 }
 
 // prepareScenarios installs the release's clients. The Makefile has installed today's.
@@ -113,21 +126,26 @@ func prepareScenarios(t *testing.T, p pairing) (args, env []string) {
 	if !p.isOld {
 		return nil, nil
 	}
+	args = []string{overlay(t, p.tree, harnessEdits(t, p))}
 	if real.Long() { // the other clients take a minute to install
-		return nil, []string{"LOCKD_DRIVERS=" + lastRelease.Drivers(t)}
+		return args, []string{"LOCKD_DRIVERS=" + lastRelease.Drivers(t)}
 	}
 	drivers := filepath.Join(p.tree, "build", "clients")
 	execute(t, p.tree, "go", "build", "-o", drivers+"/driver", "test/clients/testdata/driver.go")
-	args = []string{"-skip", "^TestAllClients/./^(Python|TypeScript|Java)$"}
+	args = append(args, "-skip", "^TestAllClients/./^(Python|TypeScript|Java)$")
 	return args, []string{"LOCKD_DRIVERS=" + drivers}
 }
 
-// overlay returns the flag that makes go compile text in place of file.
-func overlay(t *testing.T, file, text string) string {
-	dir := t.TempDir()
-	replacement, path := filepath.Join(dir, filepath.Base(file)), filepath.Join(dir, "overlay.json")
-	must(t, os.WriteFile(replacement, []byte(text), 0o644))
-	config, err := json.Marshal(map[string]any{"Replace": map[string]string{file: replacement}})
+// overlay returns the flag that makes go compile the texts in edits in place of those files of tree.
+func overlay(t *testing.T, tree string, edits map[string]string) string {
+	replacements := make(map[string]string)
+	for file, text := range edits {
+		replacement := filepath.Join(t.TempDir(), filepath.Base(file))
+		must(t, os.WriteFile(replacement, []byte(text), 0o644))
+		replacements[filepath.Join(tree, file)] = replacement
+	}
+	path := filepath.Join(t.TempDir(), "overlay.json")
+	config, err := json.Marshal(map[string]any{"Replace": replacements})
 	must(t, err)
 	must(t, os.WriteFile(path, config, 0o644))
 	return "-overlay=" + path
