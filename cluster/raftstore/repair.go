@@ -33,6 +33,10 @@ const (
 // chunkBytes is how much of a file the repair reads or clears at once.
 const chunkBytes = 1 << 20
 
+// droppedRemedy is part of each warning about the end of the log. Damage there looks like an interrupted write.
+const droppedRemedy = "none after a crash, a power cut or a full disk, which can interrupt a write; " +
+	"otherwise check the disk. The leader sends the entries that the cluster has kept"
+
 // tailRepair brings the last file of the log, the tail, into a state from which raft-wal can go on.
 // It changes no entry, and may be interrupted at any write. DESIGN.md has the reasons.
 type tailRepair struct {
@@ -65,6 +69,8 @@ func (r *tailRepair) run() error {
 	tail := list.Segments[len(list.Segments)-1]
 	recovered, err := r.files.RecoverTail(tail)
 	if errors.Is(err, fs.ErrNotExist) {
+		r.logger.Warn("the last file of the log is missing, so any entries in it are dropped", "file",
+			segment.FileName(tail), "first_dropped_index", tail.BaseIndex, "remedy", droppedRemedy)
 		return nil // wal.Open creates the file
 	}
 	if err != nil {
@@ -102,7 +108,7 @@ func (r *tailRepair) restoreFile(tail types.SegmentInfo, last uint64) (indexStar
 		return b.indexStart, err
 	}
 	if b.indexStart == 0 {
-		if err := r.clearRest(file, b.end, int64(tail.SizeLimit)); err != nil {
+		if err := r.clearRest(file, b.end, int64(tail.SizeLimit), last); err != nil {
 			return 0, err
 		}
 	}
@@ -173,23 +179,21 @@ func findBatch(file *os.File, count uint64) (batch, error) {
 	}
 }
 
-// clearRest makes sure that the file has only zeros after end, and at least size bytes.
-func (r *tailRepair) clearRest(file *os.File, end, size int64) error {
-	zeros, chunk := make([]byte, chunkBytes), make([]byte, chunkBytes)
-	for at := end; ; {
-		n, err := file.ReadAt(chunk, at)
-		if err != nil && err != io.EOF {
-			return err
-		}
-		at += int64(n)
-		if !bytes.Equal(chunk[:n], zeros[:n]) || err == io.EOF && at < size {
-			break
-		}
-		if err == io.EOF {
-			return nil
-		}
+// clearRest makes sure that the file has only zeros after end, where entry last ends, and at least size bytes.
+func (r *tailRepair) clearRest(file *os.File, end, size int64, last uint64) error {
+	used, length, err := measureRest(file, end)
+	if err != nil || used == 0 && length >= size {
+		return err
 	}
-	r.logger.Info("clearing an interrupted write at the end of the log", "file", filepath.Base(file.Name()))
+	fields := []any{"file", filepath.Base(file.Name()), "last_kept_index", last, "offset", end}
+	if used > 0 {
+		r.logger.Warn("dropping the incomplete or damaged end of the log", append(fields,
+			"dropped_bytes", used, "dropped_entries_at_least", countEntries(file, end), "remedy", droppedRemedy)...)
+	} else {
+		r.logger.Warn("the last file of the log is too short, so any later entries are dropped", append(fields,
+			"missing_bytes", size-length, "remedy", droppedRemedy)...)
+	}
+	zeros := make([]byte, chunkBytes)
 	// One truncation removes all of that write. Until the zeros are complete the file is too short,
 	// which brings the next start here again.
 	if err := file.Truncate(end); err != nil {
@@ -201,6 +205,43 @@ func (r *tailRepair) clearRest(file *os.File, end, size int64) error {
 		}
 	}
 	return file.Sync()
+}
+
+// measureRest returns the number of bytes from end to the last byte that is not zero, and the length of the file.
+func measureRest(file *os.File, end int64) (used, length int64, err error) {
+	zeros, chunk := make([]byte, chunkBytes), make([]byte, chunkBytes)
+	for at := end; ; {
+		n, err := file.ReadAt(chunk, at)
+		if err != nil && err != io.EOF {
+			return 0, 0, err
+		}
+		if !bytes.Equal(chunk[:n], zeros[:n]) {
+			used = at + int64(len(bytes.TrimRight(chunk[:n], "\x00"))) - end
+		}
+		at += int64(n)
+		if err == io.EOF {
+			return used, at, nil
+		}
+	}
+}
+
+// countEntries returns the number of entries from the offset at up to the first frame that it cannot read.
+func countEntries(file *os.File, at int64) (count int) {
+	var header [frameHeaderBytes]byte
+	for at = max(at, fileHeaderBytes); ; at += frameHeaderBytes {
+		if _, err := file.ReadAt(header[:], at); err != nil {
+			return count
+		}
+		switch header[0] {
+		case segment.FrameEntry:
+			count++
+			length := int64(binary.LittleEndian.Uint32(header[4:]))
+			at += (length + frameHeaderBytes - 1) / frameHeaderBytes * frameHeaderBytes
+		case segment.FrameCommit:
+		default:
+			return count
+		}
+	}
 }
 
 // rotated returns the list of files that raft-wal stores when entry last has filled the tail.

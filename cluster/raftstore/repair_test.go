@@ -12,6 +12,7 @@ import (
 
 	"lockd/cluster/datadir"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
 	walfs "github.com/hashicorp/raft-wal/fs"
@@ -226,6 +227,38 @@ func TestTheRepairHidesNoDamage(t *testing.T) {
 				t.Error("the damaged file was changed")
 			}
 		})
+	}
+}
+
+func TestTheDroppedEndOfTheLogIsLogged(t *testing.T) {
+	dir := t.TempDir()
+	fillSmall(t, dir)
+	start := func() string {
+		var log bytes.Buffer
+		c := single(t, dir)
+		c.Logger = hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Warn})
+		stores, err := Open(c)
+		must(t, err)
+		must(t, stores.Close())
+		return log.String()
+	}
+	appendToTail(t, dir, 41, 43)
+	editTail(t, dir, func(content []byte) []byte {
+		content[bytes.Index(content, entries(42, 42, 7)[0].Data)+10] ^= 1
+		return content
+	})
+	said := start()
+	for _, words := range []string{"damaged end of the log", "last_kept_index=40", "dropped_entries_at_least=3"} {
+		if !strings.Contains(said, words) {
+			t.Errorf("the log lacks %q: %s", words, said)
+		}
+	}
+	if said := start(); said != "" {
+		t.Errorf("an intact log: %s", said)
+	}
+	must(t, os.Truncate(logFile(t, dir), smallFileBytes-8))
+	if said := start(); !strings.Contains(said, "missing_bytes=8") {
+		t.Errorf("a short file: %s", said)
 	}
 }
 
