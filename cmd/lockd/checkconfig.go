@@ -134,15 +134,29 @@ func (p *program) checkAsServiceUser(n *node, hasData bool) error {
 	if hasData { // until then the directory may belong to root: init and join hand it over
 		_, err := n.dir.Inspect()
 		problems = append(problems, err, host.CheckPaths(c, p.service.Creates))
-	} else if c.ClusterKey != "" && !host.IsWithin(c.ClusterKey, c.DataDir) {
-		if _, err := clusterkey.ReadFile(c.ClusterKey); err != nil {
-			problems = append(problems, fmt.Errorf("%w: --cluster-key: %w", config.ErrUsage, err))
-		}
+	} else {
+		problems = append(problems, p.checkOutsideDataDir(c))
+	}
+	if !p.service.Manages(c) { // a unit may grant the right to open a low port
+		isAllowed := func(err error) bool { return !errors.Is(err, syscall.EACCES) }
+		problems = append(problems, slices.DeleteFunc(host.CheckPorts(c), isAllowed)...)
 	}
 	if err := errors.Join(problems...); err != nil {
 		return fmt.Errorf("%w\nThe service runs as the user %s, who needs access", err, p.service.User)
 	}
 	return nil
+}
+
+// checkOutsideDataDir checks the files that neither a first start nor systemd gives to the service's user.
+func (p *program) checkOutsideDataDir(c *config.Config) error {
+	var keyErr error
+	if c.ClusterKey != "" && !host.IsWithin(c.ClusterKey, c.DataDir) {
+		if _, err := clusterkey.ReadFile(c.ClusterKey); err != nil {
+			keyErr = fmt.Errorf("%w: --cluster-key: %w", config.ErrUsage, err)
+		}
+	}
+	isGiven := func(dir string) bool { return host.IsWithin(dir, c.DataDir) || p.service.Creates(dir) }
+	return errors.Join(keyErr, host.CheckOutputs(c, isGiven))
 }
 
 // checkBeforeRestart runs check-config for c. That needs a process of its own, because it gives up root.

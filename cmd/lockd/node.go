@@ -113,6 +113,7 @@ func (p *program) serve(ctx context.Context, n *node) error {
 	}
 	if !isManaged {
 		process.Restart = process.Reexec
+		process.Creates = func(string) bool { return false } // systemd may run, but will not start this node
 	}
 	err := daemon.Run(serving, n.config, n.dir, process)
 	if !errors.Is(context.Cause(serving), errRestart) || ctx.Err() != nil {

@@ -43,7 +43,16 @@ func must(t *testing.T, err error) {
 func TestInitAndCheckConfigFindTheSameMistakesAndWriteNothing(t *testing.T) {
 	folder, ports := t.TempDir(), freePorts(t)
 	base := append([]string{"--data-dir", filepath.Join(folder, "data")}, ports...)
+	other := t.TempDir()
+	must(t, os.WriteFile(other+"/notes", []byte("my notes\n"), 0o600))
+	must(t, os.Symlink("missing/audit", other+"/link"))
+	must(t, os.Mkdir(other+"/socket.lock", 0o700))
 	for flag, words := range map[string]string{
+		"--audit-log=" + other + "/notes":                       "is not an audit log",
+		"--audit-log=" + other + "/link":                        "does not exist",
+		"--audit-log=" + other + "/" + strings.Repeat("x", 300): "too long",
+		"--socket=" + other + "/" + strings.Repeat("x", 120):    "too long",
+		"--socket=" + other + "/socket":                         "is a directory",
 		"--peer-advertise=0.0.0.0:7411":                         "means all addresses",
 		"--peer-advertise=[::]:7411":                            "means all addresses",
 		"--peer-listen=0.0.0.0:7411":                            "give it with --peer-advertise",

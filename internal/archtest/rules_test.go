@@ -236,8 +236,8 @@ var layers = map[string]layer{
 		never:   []string{"os/exec", "log/slog"},
 	},
 	"cmd/lockd/internal/host": {
-		inside: []string{"cmd/lockd/internal/config", "cluster/datadir"}, outside: []string{xsys},
-		never: []string{"net/http", "log/slog"},
+		inside:  []string{"cmd/lockd/internal/config", "cluster/datadir", "internal/auditlog", socket},
+		outside: []string{xsys}, never: []string{"net/http", "log/slog"},
 	},
 	"cmd/lockd/internal/service": {
 		inside: []string{"api", "client", "cmd/lockd/internal/config", "cmd/lockd/internal/host", "cluster/datadir",

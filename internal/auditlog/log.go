@@ -102,14 +102,36 @@ func (l *Log) open() (last Record, err error) {
 
 // trimTail cuts off a line that a crash or a full disk has left unfinished. It returns the last record.
 func trimTail(file *os.File) (last Record, err error) {
+	last, unfinishedAt, err := readTail(file)
+	if err == nil && unfinishedAt >= 0 {
+		err = file.Truncate(unfinishedAt)
+	}
+	return last, err
+}
+
+// Check returns an error if Open would refuse the contents of the file at path. It changes nothing.
+func Check(path string) error {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // opening a pipe would block
+		return nil
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	_, _, err = readTail(file)
+	return errors.Join(err, file.Close())
+}
+
+// readTail returns the last record of file, and the offset of an unfinished line at its end, or else -1.
+func readTail(file *os.File) (last Record, unfinishedAt int64, err error) {
 	info, err := file.Stat()
 	if err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
-		return last, err
+		return last, -1, err
 	}
 	tail := make([]byte, min(info.Size(), 2*maxLineBytes))
 	start := info.Size() - int64(len(tail))
 	if _, err := file.ReadAt(tail, start); err != nil {
-		return last, err
+		return last, -1, err
 	}
 	whole := tail[:bytes.LastIndexByte(tail, '\n')+1]
 	for _, line := range slices.Backward(slices.Collect(bytes.Lines(whole))) {
@@ -120,12 +142,12 @@ func trimTail(file *os.File) (last Record, err error) {
 	// A power cut can leave zeros in place of what was not synced.
 	const begin = `{"seq":`
 	if head := bytes.TrimRight(tail[:min(len(tail), len(begin))], "\x00"); last.Seq == 0 && !strings.HasPrefix(begin, string(head)) {
-		return last, fmt.Errorf("%s is not an audit log: name another file", file.Name())
+		return last, -1, fmt.Errorf("%s is not an audit log: name another file", file.Name())
 	}
 	if len(whole) < len(tail) {
-		err = file.Truncate(start + int64(len(whole)))
+		return last, start + int64(len(whole)), nil
 	}
-	return last, err
+	return last, -1, nil
 }
 
 // Append queues records, which come in the order of their Seq. It ignores those that it has had.

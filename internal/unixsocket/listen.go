@@ -3,6 +3,7 @@
 package unixsocket
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -15,6 +16,9 @@ import (
 // ErrInUse says that a running process serves the socket.
 var ErrInUse = errors.New("a running process serves this socket")
 
+// LockSuffix follows the path of a socket in the name of its lock file.
+const LockSuffix = ".lock"
+
 // Logger is the part of hclog.Logger that a listener needs. The client imports this package, so an
 // import of hclog would end up in the go.sum of every user.
 type Logger interface {
@@ -26,7 +30,7 @@ type Logger interface {
 // the file PATH.lock, which stays there. The listener closes the connections of other users than
 // root and that of this process. Its Close removes the socket.
 func Listen(path string, logger Logger) (_ net.Listener, err error) {
-	lock, err := os.OpenFile(path+".lock", os.O_RDWR|os.O_CREATE, 0o600)
+	lock, err := os.OpenFile(path+LockSuffix, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, err
 	}
@@ -57,6 +61,28 @@ func Listen(path string, logger Logger) (_ net.Listener, err error) {
 		return nil, errors.Join(err, inner.Close(), os.Remove(path))
 	}
 	return &listener{UnixListener: inner, path: path, lock: lock, logger: logger}, nil
+}
+
+// IsServed reports whether a process accepts connections at path.
+func IsServed(path string) bool {
+	conn, err := Dial(context.Background(), path)
+	if err == nil {
+		_ = conn.Close() // nothing was sent
+	}
+	return err == nil
+}
+
+// CheckLength returns an error if path is too long for Listen. Its directory must exist.
+func CheckLength(path string) error {
+	name, done, err := shorten(path)
+	if err != nil {
+		return err
+	}
+	defer done()
+	if len(name) >= len(unix.RawSockaddrUnix{}.Path) {
+		return errors.New("the name is too long for a socket: choose a shorter one")
+	}
+	return nil
 }
 
 // removeStale removes the socket of a process that has ended.

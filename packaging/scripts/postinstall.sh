@@ -4,6 +4,7 @@ set -e
 case $1 in abort-*) exit 0 ;; esac
 getent group lockd >/dev/null || groupadd --system lockd
 getent passwd lockd >/dev/null || useradd --system --gid lockd --home-dir /var/lib/lockd --shell /usr/sbin/nologin lockd
+[ -e /var/log/lockd ] || install -d -m 700 -o lockd -g lockd /var/log/lockd # systemd may be absent
 if grep -qs /usr/local/bin/lockd /etc/systemd/system/lockd.service; then
 	echo "lockd: WARNING: the files from 'make install' hide this package. Run 'sudo make uninstall' in that clone." >&2
 fi

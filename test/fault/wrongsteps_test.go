@@ -91,3 +91,32 @@ func newThreeMembers(t *testing.T) *site {
 	s.run(refused)
 	return s
 }
+
+// withoutSystemd has root run the installed node in the foreground, where nothing creates the unit's directories.
+const withoutSystemd = `n1$ rmdir /run/systemd/system
+	n1$ set_line() { sed -i "/^${1%%:*}:/d" /etc/lockd/lockd.yaml && echo "$1" >>/etc/lockd/lockd.yaml; }
+	n1$ make install && set_line 'audit-log: /var/log/audit.jsonl'
+	n1$ refused 'cannot write to /var/log' lockd check-config && sed -i /^audit-log/d /etc/lockd/lockd.yaml
+	n1$ lockd init &>node.log &
+	n1? lockctl check
+	n1$ sed -i 's/^#audit-log/audit-log/' /etc/lockd/lockd.yaml && lockd check-config && lockd restart
+	n1$ lockctl run x -- true
+	n1? grep -q '"ref":"x"' /var/log/lockd/audit.jsonl
+	n1$ mv /var/log/lockd /var/log/moved && refused '/var/log/lockd does not exist' lockd restart
+	n1$ mv /var/log/moved /var/log/lockd
+	n1? lockctl check
+	n1$ set_line 'audit-log: /var/log/audit.jsonl' && refused 'cannot write to /var/log' lockd restart
+	n1$ set_line 'audit-log: /var/lib/lockd/cluster.json' && refused 'not an audit log' lockd restart
+	n1$ sed -i /^audit-log/d /etc/lockd/lockd.yaml
+	n1$ set_line 'listen: 10.0.0.1:443' && refused 'permission denied' lockd check-config
+	n1$ sed -i /^listen/d /etc/lockd/lockd.yaml
+	n1$ set_line 'socket: /run/lockd/lockd.sock' && refused '/run/lockd does not exist' lockd check-config
+	n1$ sed -i /^socket/d /etc/lockd/lockd.yaml && lockd restart && lockctl run x -- true`
+
+func TestOperationsWithoutSystemd(t *testing.T) {
+	inMemoryAndParallel(t)
+	needNamespaces(t)
+	s := newSite(t)
+	s.run(refused)
+	s.run(withoutSystemd)
+}

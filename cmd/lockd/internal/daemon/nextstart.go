@@ -10,6 +10,7 @@ import (
 	"lockd/cmd/lockd/internal/config"
 	"lockd/cmd/lockd/internal/host"
 	"lockd/internal/memberid"
+	"lockd/internal/unixsocket"
 )
 
 // checkNextStart returns what would keep this node from starting again. Unlike check-config, the node has the
@@ -58,6 +59,9 @@ func (d *daemon) checkHost(next *config.Config) error {
 	trial := *next
 	trial.Client.Listen, trial.Peer.Listen = d.toTry(next.Client.Listen), d.toTry(next.Peer.Listen)
 	err := host.CheckPaths(next, d.process.Creates)
+	if next.Socket != "" && !host.IsSameFile(next.Socket, d.socketPath) && unixsocket.IsServed(next.Socket) {
+		err = errors.Join(err, fmt.Errorf("--socket %s: %w", next.Socket, unixsocket.ErrInUse))
+	}
 	if next.Client.Listen != now.Client.Listen || next.Peer.Listen != now.Peer.Listen {
 		err = errors.Join(err, errors.Join(host.CheckPorts(&trial)...))
 	}

@@ -16,6 +16,8 @@ import (
 
 	"lockd/cluster/datadir"
 	"lockd/cmd/lockd/internal/config"
+	"lockd/internal/auditlog"
+	"lockd/internal/unixsocket"
 )
 
 // Check returns an error unless a node could open the ports and write the files of c now. The addresses
@@ -71,33 +73,63 @@ func ExplainListen(flag string, err error) error {
 // directory, the audit log and the socket. willExist reports whether another program creates a missing
 // directory before the node starts.
 func CheckPaths(c *config.Config, willExist func(dir string) bool) error {
-	var problems []error
-	note := func(flag, path string, err error) {
-		if err != nil {
-			problems = append(problems, fmt.Errorf("%w: %s %s: %w", config.ErrUsage, flag, path, err))
-		}
-	}
 	dataDir, _ := filepath.Abs(c.DataDir)
-	isPending := func(dir string) bool {
-		dir, _ = filepath.Abs(dir)
-		return !datadir.Exists(dir) && (IsWithin(dataDir, dir) || willExist(dir))
-	}
+	var dataErr error
 	if existing := dataDir; datadir.Exists(dataDir) || !willExist(dataDir) {
 		for !datadir.Exists(existing) {
 			existing = filepath.Dir(existing)
 		}
-		note("--data-dir", c.DataDir, checkDirectory(existing))
+		dataErr = refusePath("--data-dir", c.DataDir, checkDirectory(existing))
 	}
-	if c.AuditLog != "" && !isPending(filepath.Dir(c.AuditLog)) {
-		note("--audit-log", c.AuditLog, checkFile(c.AuditLog))
+	isPending := func(dir string) bool {
+		dir, _ = filepath.Abs(dir)
+		return !datadir.Exists(dir) && (IsWithin(dataDir, dir) || willExist(dir))
 	}
-	if c.Socket != "" && !isPending(filepath.Dir(c.Socket)) {
-		note("--socket", c.Socket, checkDirectory(filepath.Dir(c.Socket)))
-		if status, err := os.Lstat(c.Socket); err == nil && status.Mode()&fs.ModeSocket == 0 {
-			note("--socket", c.Socket, errors.New("another kind of file has this name"))
-		}
+	return errors.Join(dataErr, CheckOutputs(c, isPending))
+}
+
+// CheckOutputs is CheckPaths for the audit log and the socket. It ignores a file if skip returns true for its
+// directory.
+func CheckOutputs(c *config.Config, skip func(dir string) bool) error {
+	var problems []error
+	if c.AuditLog != "" && !skip(filepath.Dir(c.AuditLog)) {
+		problems = append(problems, refusePath("--audit-log", c.AuditLog, checkAuditLog(c.AuditLog)))
+	}
+	if c.Socket != "" && !skip(filepath.Dir(c.Socket)) {
+		problems = append(problems, refusePath("--socket", c.Socket, checkSocket(c.Socket)))
+	}
+	if c.Socket != "" && filepath.Clean(c.Socket) == filepath.Clean(c.AuditLog) {
+		problems = append(problems, refusePath("--socket", c.Socket, errors.New("--audit-log has this name, too")))
 	}
 	return errors.Join(problems...)
+}
+
+// refusePath returns nil if err is nil.
+func refusePath(flag, path string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%w: %s %s: %w", config.ErrUsage, flag, path, err)
+}
+
+func checkAuditLog(path string) error {
+	if IsSameFile(path, "/dev/stdout") || IsSameFile(path, "/dev/stderr") { // the node has other ones
+		return nil
+	}
+	if err := checkFile(path); err != nil {
+		return err
+	}
+	return auditlog.Check(path)
+}
+
+func checkSocket(path string) error {
+	if err := checkDirectory(filepath.Dir(path)); err != nil {
+		return err
+	}
+	if status, err := os.Lstat(path); err == nil && status.Mode()&fs.ModeSocket == 0 {
+		return errors.New("another kind of file has this name")
+	}
+	return cmp.Or(unixsocket.CheckLength(path), checkFile(path+unixsocket.LockSuffix))
 }
 
 // IsSameFile reports whether both paths lead to one file.
@@ -129,12 +161,30 @@ func checkDirectory(dir string) error {
 // checkFile returns an error unless this process can write or create the file at path.
 func checkFile(path string) error {
 	switch status, err := os.Stat(path); {
+	case errors.Is(err, fs.ErrNotExist):
+		return checkDirectory(filepath.Dir(followLinks(path)))
 	case err != nil:
-		return checkDirectory(filepath.Dir(path))
+		return cmp.Or(checkDirectory(filepath.Dir(path)), err)
 	case status.IsDir():
 		return errors.New("that is a directory: name a file")
+	case status.Mode()&fs.ModeSocket != 0:
+		return errors.New("that is a socket: name a file")
 	}
 	return cmp.Or(CheckOwner(path, path), checkAccess(path, unix.R_OK|unix.W_OK))
+}
+
+// followLinks returns where a file would be created at path, which may be a link to a missing file. The links
+// must not form a loop.
+func followLinks(path string) string {
+	target, err := os.Readlink(path)
+	if err != nil {
+		return path
+	}
+	if !filepath.IsAbs(target) {
+		dir, _ := filepath.EvalSymlinks(filepath.Dir(path)) // it contains the link, so it exists
+		target = filepath.Join(dir, target)
+	}
+	return followLinks(target)
 }
 
 func checkAccess(path string, mode uint32) error {

@@ -44,8 +44,11 @@ func Default(stdout io.Writer) *Service {
 }
 
 // Manages reports whether the node with the configuration c is to run as the service.
-func (s *Service) Manages(c *config.Config) bool {
-	return c.Source.Installed && slices.ContainsFunc(s.UnitFiles, datadir.Exists) && datadir.Exists(s.SystemdDir)
+func (s *Service) Manages(c *config.Config) bool { return c.Source.Installed && s.exists() }
+
+// exists reports whether systemd runs and has the unit.
+func (s *Service) exists() bool {
+	return slices.ContainsFunc(s.UnitFiles, datadir.Exists) && datadir.Exists(s.SystemdDir)
 }
 
 // IsRunning reports whether the node with the configuration c runs as the service now.
@@ -54,8 +57,8 @@ func (s *Service) IsRunning(c *config.Config) bool { return s.Manages(c) && s.is
 // Start gives the data directory of c to the service's user, closes the caller's lock on the directory,
 // and enables and starts the service.
 func (s *Service) Start(c *config.Config, dirLock io.Closer) error {
-	if _, _, err := s.giveFiles(c.DataDir); err != nil {
-		return fmt.Errorf("give the files in %s to the user %s: %w", c.DataDir, s.User, err)
+	if err := s.giveFiles(c.DataDir); err != nil {
+		return err
 	}
 	if err := dirLock.Close(); err != nil {
 		return err
@@ -76,15 +79,14 @@ func (s *Service) Stop() error { return s.systemctl("disable", "--now") }
 
 // Creates reports whether systemd creates the directory when it starts the service.
 func (s *Service) Creates(dir string) bool {
-	return slices.Contains([]string{"/var/lib/lockd", "/var/log/lockd", "/run/lockd"}, dir) &&
-		slices.ContainsFunc(s.UnitFiles, datadir.Exists)
+	return slices.Contains([]string{"/var/lib/lockd", "/var/log/lockd", "/run/lockd"}, dir) && s.exists()
 }
 
 // BecomeUser makes this process run as the service's user, with that user's groups, if root runs it for
 // the installed node. It reports whether it has. Unlike DropPrivileges it changes no file.
 func (s *Service) BecomeUser(c *config.Config) (bool, error) {
 	owner, err := user.Lookup(s.User)
-	if err != nil || !s.Manages(c) || os.Geteuid() != 0 {
+	if err != nil || !c.Source.Installed || os.Geteuid() != 0 {
 		return false, nil
 	}
 	groups, err := owner.GroupIds()
@@ -120,28 +122,30 @@ func (s *Service) DropPrivileges(c *config.Config) error {
 	if _, err := user.Lookup(s.User); err != nil || !c.Source.Installed || os.Geteuid() != 0 {
 		return nil
 	}
-	uid, gid, err := s.giveFiles(c.DataDir)
-	if err == nil {
-		err = cmp.Or(syscall.Setgroups(nil), syscall.Setgid(gid), syscall.Setuid(uid))
+	if err := s.giveFiles(c.DataDir); err != nil {
+		return err
 	}
-	if err != nil {
-		return fmt.Errorf("become the user %s: %w", s.User, err)
-	}
-	return nil
+	_, err := s.BecomeUser(c)
+	return err
 }
 
-// giveFiles makes the service's user the owner of the data directory, and returns the user's ids.
-func (s *Service) giveFiles(dataDir string) (uid, gid int, err error) {
+// giveFiles makes the service's user the owner of the data directory.
+func (s *Service) giveFiles(dataDir string) (err error) {
+	defer func() {
+		if err != nil {
+			err = fmt.Errorf("give the files in %s to the user %s: %w", dataDir, s.User, err)
+		}
+	}()
 	owner, err := user.Lookup(s.User)
 	if err != nil {
-		return 0, 0, err
+		return err
 	}
 	uid, uidErr := strconv.Atoi(owner.Uid)
 	gid, gidErr := strconv.Atoi(owner.Gid)
 	if err := errors.Join(uidErr, gidErr); err != nil {
-		return 0, 0, err
+		return err
 	}
-	return uid, gid, filepath.WalkDir(dataDir, func(path string, _ fs.DirEntry, err error) error {
+	return filepath.WalkDir(dataDir, func(path string, _ fs.DirEntry, err error) error {
 		return errors.Join(err, os.Lchown(path, uid, gid))
 	})
 }
