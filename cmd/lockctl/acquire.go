@@ -313,7 +313,9 @@ func (a *app) avoidOuterLocks(ctx context.Context, r *request, run string, k loc
 	if mayReenter || whereOf(r.Context) != nil {
 		return wants, nil
 	}
-	advice.SayIfGroup(ctx, r.cluster, a.out, r.args, attributesOf(r.Context).Any)
+	if err := advice.CheckNoGroup(ctx, r.cluster, r.args, attributesOf(r.Context).Any); err != nil {
+		return nil, err
+	}
 	found, err := a.env.OuterLocks(ctx, r.cluster, k, wants, limitOf(r.Context))
 	if err != nil || len(found) == 0 {
 		return wants, err
@@ -331,11 +333,6 @@ func (a *app) avoidOuterLocks(ctx context.Context, r *request, run string, k loc
 // checkPool refuses an --any that the references can never satisfy. With --any N they are a pool, and
 // the cluster grants N of them.
 func checkPool(c *cli.Context, refs []string) error {
-	for _, ref := range refs {
-		if c.IsSet("any") && advice.IsList(ref, len(refs)) {
-			return exit.Usagef("%s", advice.ListAsPool(ref))
-		}
-	}
 	if n := len(locks.Distinct(refs)); c.Uint("any") > uint(n) && whereOf(c) == nil {
 		return exit.Usagef("--any %d: choose at most %d, the number of different references, or add --select to get "+
 			"resources below one", c.Uint("any"), n)

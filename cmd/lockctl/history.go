@@ -105,13 +105,6 @@ func (a *app) longHistory(ctx context.Context, r *request) error {
 	if err != nil {
 		return err
 	}
-	if q.Since.After(time.Now()) { // such as "--since 23:00" on the next morning
-		a.out.Say("warning: --since means %s, which is in the future. Name the day, as in \"yesterday 23:00\"",
-			render.Time(q.Since))
-	}
-	if strings.HasPrefix(r.String("until"), "+") {
-		a.out.Say("warning: --until counts back even with a plus sign, so it means %s", render.Time(q.Until))
-	}
 	if q.Name != (api.Name{}) {
 		defer a.hintKinds(ctx, r, kindOf(r.Context))()
 	}
@@ -143,6 +136,9 @@ func (a *app) spansTable(spans []api.Span) *render.Table {
 	return render.SpansTable(spans, forScripts)
 }
 
+// maxClockSkew is how far a --since from the clock of another machine may be ahead.
+const maxClockSkew = time.Minute
+
 func timelineQuery(r *request, now time.Time) (q client.TimelineQuery, err error) {
 	page, err := pageOf(r)
 	if err != nil {
@@ -163,6 +159,14 @@ func timelineQuery(r *request, now time.Time) (q client.TimelineQuery, err error
 		if q.Since, _, err = cmdline.ParseTime(r.String("since"), now); err != nil {
 			return q, exit.Usagef("%s: --since %v", r.Command.HelpName, err)
 		}
+		if q.Since.After(now.Add(maxClockSkew)) { // such as "--since 23:00" on the next morning
+			return q, exit.Usagef("%s: --since means %s, which is in the future. Name the day, as in \"yesterday 23:00\"",
+				r.Command.HelpName, render.Time(q.Since))
+		}
+	}
+	if span, hasPlus := strings.CutPrefix(r.String("until"), "+"); hasPlus {
+		return q, exit.Usagef("%s: --until counts back even with a plus sign. Write --until %s, or leave it out to "+
+			"see everything until now", r.Command.HelpName, render.Pasteable(span+" ago"))
 	}
 	if r.IsSet("until") {
 		if _, q.Until, err = cmdline.ParseTime(r.String("until"), now); err != nil {

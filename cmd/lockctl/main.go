@@ -61,7 +61,9 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer, env lockenv.Env) *app {
 		Stdout: stdout, Screen: render.ScreenOf(stdout, env.Get),
 		Stderr: stderr, ErrScreen: render.ScreenOf(stderr, env.Get),
 	}
-	return &app{stdin: stdin, out: out, env: env, line: &cmdline.Line{Stdin: stdin, Out: out}}
+	a := &app{stdin: stdin, out: out, env: env}
+	a.line = &cmdline.Line{Stdin: stdin, Out: out, IsKnown: a.isKnown}
+	return a
 }
 
 // run does what args ask and returns the exit code.

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -102,7 +103,7 @@ func TestEveryCommandHasAnExampleThatIsRight(t *testing.T) {
 			if !strings.HasPrefix(line, "  ") || at < 0 {
 				continue
 			}
-			words := strings.Fields(line[at:])
+			words := regexp.MustCompile(`"[^"$]*"|\S+`).FindAllString(line[at:], -1)
 			if end := slices.IndexFunc(words, func(w string) bool { return w == "--" || strings.ContainsAny(w[:1], "|&>#") }); end >= 0 {
 				words = words[:end]
 			}

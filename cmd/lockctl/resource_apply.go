@@ -3,7 +3,9 @@ package main
 import (
 	"context"
 	"errors"
+	"maps"
 	"path"
+	"slices"
 
 	"github.com/urfave/cli/v2"
 
@@ -53,6 +55,11 @@ func (a *app) applyResources(_ context.Context, r *request) error {
 	if err != nil {
 		return err
 	}
+	for _, ref := range slices.Sorted(maps.Keys(wanted)) {
+		if err := checkExpectLabel(r, ref, stored[ref].Labels, wanted[ref]); err != nil {
+			return err
+		}
+	}
 	others := unlistedResources(stored, wanted, below)
 	if r.Bool("prune") {
 		for _, ref := range others {
@@ -87,13 +94,6 @@ func (a *app) readInventory(r *request, below string) (wanted map[string]api.Lab
 	}
 	if err != nil {
 		return nil, exit.Usagef("%s: %v\nNothing was changed.", r.args[0], err)
-	}
-	for _, labels := range wanted {
-		if labels["expect"] != "" {
-			a.out.Say("warning: %s: expect is only a label. To have a job reported that does not succeed, run: "+
-				"lockctl resource set REF --expect DURATION", r.args[0])
-			break
-		}
 	}
 	return wanted, nil
 }

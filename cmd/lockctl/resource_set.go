@@ -13,6 +13,7 @@ import (
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
+	"lockd/internal/duration"
 )
 
 func (a *app) resourceSet() *cli.Command {
@@ -50,8 +51,8 @@ func (a *app) setResource(ctx context.Context, r *request) error {
 	if expect := api.Duration(r.Duration("expect")); r.IsSet("expect") && expect != stored[ref].Expect {
 		change.Expect = &expect
 	}
-	if given["expect"] != "" && !r.IsSet("expect") {
-		a.out.Say("note: expect= is only a label; --expect DURATION reports a job that does not succeed")
+	if err := checkExpectLabel(r, ref, change.Before, change.After); err != nil {
+		return err
 	}
 	if change.kind() == "" {
 		return a.printChanges(r, nil, nil)
@@ -63,6 +64,16 @@ func (a *app) setResource(ctx context.Context, r *request) error {
 		a.out.Say("this replaced --expect %s of %s", render.Expect(old), render.Name(ref))
 	}
 	return a.printChanges(r, []resourceChange{change}, nil)
+}
+
+// checkExpectLabel refuses a new label such as expect=26h, which looks as if it monitored a job.
+func checkExpectLabel(r *request, ref string, before, after api.Labels) error {
+	value := after["expect"]
+	if _, isDuration := duration.Parse(value); !isDuration || value == before["expect"] || r.Bool("literal") {
+		return nil
+	}
+	return exit.Usagef("expect is only a label, and reports no job that does not succeed. You may have meant:\n  %s\n"+
+		"If the label is right, add --literal.", render.Command("resource set", ref, "--expect", value))
 }
 
 // mergeLabels sends only the given labels, so that it keeps what others have set since change.Before was read.

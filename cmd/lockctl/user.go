@@ -54,7 +54,9 @@ rules and the same file changes nothing, and succeeds.
   sudo lockctl user add ann --allow 'read *' --allow 'break staging'`,
 		Flags: []cli.Flag{allowFlag(&rules), fileFlag()},
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
-			a.sayRuleDoubts(rules)
+			if err := checkRules(r, rules); err != nil {
+				return err
+			}
 			if isAdded, err := a.isAdded(ctx, r, rules); isAdded || err != nil {
 				return err
 			}
@@ -63,10 +65,11 @@ rules and the same file changes nothing, and succeeds.
 	}
 }
 
-func (a *app) sayRuleDoubts(rules []string) {
-	for _, doubt := range advice.RuleDoubts(rules) {
-		a.out.Say("warning: %s", doubt)
+func checkRules(r *request, rules []string) error {
+	if r.Bool("literal") {
+		return nil
 	}
+	return advice.CheckRules(rules)
 }
 
 func credentialsPath(r *request) string { return cmp.Or(r.String("file"), r.args[0]+".lockd") }
@@ -210,7 +213,9 @@ can release them.
 				return exit.Usagef("%s: give --allow RULE for each rule that the user should have, or else --none",
 					r.Command.HelpName)
 			}
-			a.sayRuleDoubts(rules)
+			if err := checkRules(r, rules); err != nil {
+				return err
+			}
 			old := readUser(ctx, r)
 			got, err := r.cluster.UserSet(ctx, r.args[0], rules...)
 			if err == nil && old != nil {

@@ -155,12 +155,13 @@ var layers = map[string]layer{
 	},
 	"cmd/lockctl": {
 		inside: []string{"internal/buildinfo", "api", "client", "internal/auditlog",
-			atomicfile, backup, joblease, patience, socket, textfile},
+			atomicfile, backup, duration, joblease, patience, socket, textfile},
 		outside: []string{cli, "github.com/mattn/go-runewidth", "golang.org/x/term", xsys},
 		never:   []string{"log"},
 	},
 	ctl + "cmdline": {
-		inside:  []string{ctl + "advice", ctl + "render", ctl + "exit", ctl + "lazyregexp", duration, textfile},
+		inside: []string{ctl + "advice", ctl + "render", ctl + "exit", ctl + "lazyregexp", ctl + "locks",
+			duration, textfile},
 		outside: []string{cli, "golang.org/x/term", xsys},
 		never:   []string{"log"},
 	},

@@ -24,19 +24,6 @@ func TestMemberRemoveNamesTheAddressesThatStay(t *testing.T) {
 	}
 }
 
-func TestPatternsPointToTheirTree(t *testing.T) {
-	for name, want := range map[string]string{
-		"prod/": "write prod --tree", "/prod//": "write prod --tree", "prod/.": "write prod --tree",
-		"prod/*": "write prod --tree", "prod/**": "write prod --tree", "prod/...": "write prod --tree",
-		"prod*": "write prod --tree", "prod/db-*": "write prod --tree", "a/b/*/c": "write a/b --tree",
-		"*": "No lock covers all", "prod": "", "/var/lock/x": "", "/": "",
-	} {
-		if got := treeNote(name, false); !strings.Contains(got, want) || want == "" && got != "" {
-			t.Errorf("%s: %q", name, got)
-		}
-	}
-}
-
 func TestAnErrorComesWithTheNextStep(t *testing.T) {
 	for want, err := range map[string]error{
 		"":                                exit.Silent(exit.Lost),

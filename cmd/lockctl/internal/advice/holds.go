@@ -8,6 +8,7 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
@@ -42,15 +43,17 @@ func MayHoldReferences(err error, ask api.LockAcquire, isNewRun bool, release ..
 	return err
 }
 
-// SayIfGroup warns of "--any 1 lab", which locks lab itself although resources are below it.
-func SayIfGroup(ctx context.Context, cluster *client.Client, out *render.Printer, refs []string, count uint32) {
+// CheckNoGroup refuses "--any 1 lab", which would lock lab itself although resources are below it.
+func CheckNoGroup(ctx context.Context, cluster *client.Client, refs []string, count uint32) error {
 	if count != 1 || len(refs) != 1 {
-		return
+		return nil
 	}
 	list, err := cluster.ResourceList(ctx, refs[0], nil)
-	if err == nil && len(list.Resources) > 0 && list.Resources[0].Ref != locks.Clean(refs[0]) {
-		out.Say("warning: this locks %s itself; to get a resource below it, add --select or --where", render.Name(refs[0]))
+	if err != nil || len(list.Resources) == 0 || list.Resources[0].Ref == locks.Clean(refs[0]) {
+		return nil
 	}
+	return exit.Usagef("--any 1 would lock %s itself; to get a resource below it, add --select or --where. "+
+		"To lock that name, leave --any out", render.Name(refs[0]))
 }
 
 // SayPrevious warns if an earlier holder's work failed, its session expired or its hold was broken.

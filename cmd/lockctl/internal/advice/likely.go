@@ -23,19 +23,6 @@ func didYouMean(name string) string {
 	return " Did you mean " + render.Name(name) + "?"
 }
 
-// starDoubt is for a reference that was written like the pattern of a rule.
-func starDoubt(ref string) string {
-	text := render.Pasteable(ref) + " covers no known name, because * is not a wildcard."
-	before, _, _ := strings.Cut(ref, "*")
-	if strings.Contains(before, "/") {
-		before = path.Dir(before)
-	}
-	if root := locks.Clean(before); root != "" {
-		return text + didYouMean(root) + " That includes everything below it."
-	}
-	return text + " No reference covers all others: name each top-level one."
-}
-
 // likelyTrees returns where to look for the reference that was meant. The empty tree stands for all.
 func likelyTrees(ref string) []string {
 	lower := strings.ToLower(ref)

@@ -1,11 +1,11 @@
 package advice
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
+	"lockd/cmd/lockctl/internal/exit"
 	"lockd/fsm/access"
 )
 
@@ -20,18 +20,17 @@ var ruleMistakes = []struct{ pattern, advice string }{
 	{`^[!-]`, "rules only allow, and have no options"},
 }
 
-// RuleDoubts returns a warning for each of the rules that looks mistyped.
-func RuleDoubts(rules []string) (warnings []string) {
+// CheckRules returns a usage error for the first of the rules that looks mistyped.
+func CheckRules(rules []string) error {
 	for _, rule := range rules {
 		_, pattern, _ := strings.Cut(strings.TrimSpace(rule), " ")
 		for _, m := range ruleMistakes {
 			if regexp.MustCompile(m.pattern).MatchString(strings.TrimSpace(pattern)) {
-				warnings = append(warnings, fmt.Sprintf("the rule %q looks mistyped: %s", rule, m.advice))
-				break
+				return exit.Usagef("the rule %q looks mistyped: %s.\nIf it is right, add --literal.", rule, m.advice)
 			}
 		}
 	}
-	return warnings
+	return nil
 }
 
 // SameRules reports whether the rules that a person has typed are those that the cluster has stored, in any order.

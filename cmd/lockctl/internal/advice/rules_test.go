@@ -2,7 +2,7 @@ package advice
 
 import "testing"
 
-func TestOnlyMistypedRulesAreDoubted(t *testing.T) {
+func TestOnlyMistypedRulesAreRefused(t *testing.T) {
 	for want, rules := range [][]string{
 		{"admin", "read *", " lock  prod/* ", "lock key:deploy*", "lock keystore", "lock db-1.example.com:5432"},
 		{
@@ -11,8 +11,8 @@ func TestOnlyMistypedRulesAreDoubted(t *testing.T) {
 		},
 	} {
 		for _, rule := range rules {
-			if got := RuleDoubts([]string{rule}); len(got) != want {
-				t.Errorf("%q: %q", rule, got)
+			if err := CheckRules([]string{rule}); (err != nil) != (want == 1) {
+				t.Errorf("%q: %v", rule, err)
 			}
 		}
 	}

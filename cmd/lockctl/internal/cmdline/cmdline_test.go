@@ -1,13 +1,11 @@
 package cmdline
 
 import (
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -25,10 +23,14 @@ func exampleRoot() *cli.App {
 		&cli.DurationFlag{Name: "wait", Aliases: []string{"w"}},
 		&cli.IntFlag{Name: "conflict-exit-code", Aliases: []string{"E"}},
 	}
-	command := func(name string) *cli.Command { return &cli.Command{Name: name, Flags: slices.Clone(flags)} }
+	command := func(name string) *cli.Command {
+		usage := map[string]string{"run": "REF... -- CMD", "hold": "REF...", "acquire": "REF...", "list": "[PREFIX]"}
+		return &cli.Command{Name: name, ArgsUsage: usage[name], Flags: slices.Clone(flags)}
+	}
 	root := &cli.App{Name: "lockctl"}
 	new(Line).Prepare(root, []Section{{Commands: []*cli.Command{
-		command("run"), command("hold"), Group("lock", "", command("acquire")), Group("session", "", command("open")),
+		command("run"), command("hold"), command("list"),
+		Group("lock", "", command("acquire")), Group("session", "", command("open")),
 	}}}, func() []cli.Flag { return []cli.Flag{&cli.StringFlag{Name: "output", Aliases: []string{"o"}}} })
 	return root
 }
@@ -72,7 +74,15 @@ func TestMistakesAreToldFromRightCommandLines(t *testing.T) {
 		"hold --reason disks -- a b":                 "",
 		"hold --reason disks --tree a b":             "",
 		"hold a --shared false --reason x":           "hold a --shared=false --reason x",
-		"lock acquire a --ttl 5 minutes --run-id me": "lock acquire a --ttl 5m --run-id me",
+		"lock acquire a --ttl 5 minutes --run-id me": "lock acquire a --ttl 5minutes --run-id me",
+		"hold a --ttl 500 ms":                        "hold a --ttl 500ms",
+		"hold a --ttl 1h 30m":                        "hold a --ttl 1h30m",
+		"hold a --ttl 2 Weeks":                       "hold a --ttl 2weeks",
+		"hold a h --ttl 2":                           "",
+		"run a -n false -- ls":                       "run a -n=false -- ls",
+		"run -w 5 d -- ls":                           "",
+		"run --literal db ./deploy.sh -- prod":       "",
+		"list --shared false":                        "list --shared=false",
 		"hold --tree on --reason x":                  "",
 		"run --wait 5s a m -- ls":                    "",
 	} {
@@ -92,27 +102,15 @@ func TestMistakesAreToldFromRightCommandLines(t *testing.T) {
 	}
 }
 
-func TestAQuestionWithoutAnAnswerDoesNotHangAScript(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		silent, w, err := os.Pipe()
-		if err != nil {
-			t.Fatal(err)
+func TestPatternsPointToTheirTree(t *testing.T) {
+	for name, want := range map[string]string{
+		"prod/*": "prod", "prod/**": "prod", "prod/...": "prod", "prod*": "prod", "prod/db-*": "prod",
+		"a/b/*/c": "a/b", "*": "",
+	} {
+		if root, isPattern := patternRoot(name); root != want || !isPattern {
+			t.Errorf("%s: %q, %v", name, root, isPattern)
 		}
-		defer silent.Close()
-		defer w.Close()
-		l, began := &Line{Stdin: silent, Out: &render.Printer{Stderr: io.Discard}}, time.Now()
-		if err := l.askToLock(t.Context()); err != nil || time.Since(began) != questionTime {
-			t.Errorf("%v after %v", err, time.Since(began))
-		}
-		if _, err := w.WriteString("for CMD\n"); err != nil {
-			t.Fatal(err)
-		}
-		_ = w.Close()
-		synctest.Wait()
-		if left, err := io.ReadAll(silent); string(left) != "for CMD\n" {
-			t.Errorf("CMD reads %q, %v", left, err)
-		}
-	})
+	}
 }
 
 func TestDurationsMayHaveDaysAndWeeks(t *testing.T) {

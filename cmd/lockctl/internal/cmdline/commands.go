@@ -117,6 +117,7 @@ func (l *Line) prepare(parent string, commands []*cli.Command, flags func() []cl
 	}
 	for _, c := range commands {
 		c.HelpName = parent + " " + c.Name
+		addLiteralFlag(c)
 		c.HideHelpCommand = true // else "help" could not be an argument
 		c.CustomHelpTemplate = cmp.Or(c.CustomHelpTemplate, cli.SubcommandHelpTemplate) + help
 		for i, f := range c.Flags {

@@ -12,14 +12,19 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
 
-// A Line is the command line of one execution of lockctl. Set Stdin and Out, call Prepare, then Run.
+// A Line is the command line of one execution of lockctl. Set Stdin, Out and IsKnown, call Prepare,
+// then Run.
 type Line struct {
 	// Stdin has the answers to questions.
 	Stdin io.Reader
 	Out   *render.Printer
+	// IsKnown reports whether the cluster knows a name that looks like a pattern, or with isPrefix a name that begins
+	// with it. It returns true if it cannot tell.
+	IsKnown func(c *cli.Context, k locks.Kind, name string, isPrefix bool) bool
 	// Args are all arguments, AfterDashes those that follow "--" or belong to ssh. Run sets both.
 	Args, AfterDashes []string
 
@@ -81,8 +86,10 @@ func (l *Line) checkCommandLine(c *cli.Context) error {
 	if err != nil {
 		return c.Command.OnUsageError(c, err, false)
 	}
-	l.notePatterns(c)
-	return l.confirmNames(c)
+	if c.Command.HelpName != l.name {
+		return nil // a group above the command
+	}
+	return l.refuseMistake(c)
 }
 
 // Arguments returns the command's arguments, with those after "--". It returns a usage error unless

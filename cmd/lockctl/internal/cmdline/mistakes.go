@@ -1,11 +1,7 @@
 package cmdline
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"io"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -13,32 +9,29 @@ import (
 	"time"
 
 	"github.com/urfave/cli/v2"
-	"golang.org/x/sys/unix"
 
-	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/render"
+	"lockd/internal/duration"
 	"lockd/internal/textfile"
 )
 
-// Almost every word is a valid name, so a forgotten "--" or quote makes lockctl lock words that
-// were meant as something else. Such a command line is legal and must go on working in scripts.
-// lockctl says what it locks and, at a terminal, asks first.
-
-// questionTime is how long lockctl waits for an answer. Scripts have terminals, too, as under
-// "ssh -t" and "docker run -t", and must not hang there.
-const questionTime = 30 * time.Second
+// Almost every word is a valid name, so a forgotten "--" or quote would make lockctl lock words that
+// were meant as something else. lockctl refuses such a line, and shows how to write either meaning.
 
 // mistake says why a command line probably does not mean what it says.
 type mistake struct {
 	why string
-	// meant is the likely command line, without the program's name.
+	// meant is the likely command line, without the program's name, or nil if there is none.
 	meant []string
-	// otherwise says how to write the same command so that lockctl does not doubt it.
+	// otherwise says how to write the same command so that lockctl accepts it.
 	otherwise string
 }
 
 func (m *mistake) String() string {
+	if m.meant == nil {
+		return m.why + "."
+	}
 	return fmt.Sprintf("%s. You may have meant:\n  lockctl %s", m.why, render.QuotedWords(m.meant))
 }
 
@@ -94,19 +87,20 @@ func findMistake(command *cli.Command, args []string) *mistake {
 	if command.HelpName == "lockctl ssh" {
 		return nil // its arguments are not lockctl's
 	}
-	takesNames := !strings.HasPrefix(command.HelpName, "lockctl session ")
-	takesManyNames := slices.Contains(lockingCommands, command.HelpName) // they may all follow the flags
+	takesNames := command.ArgsUsage != ""
+	isLiteral := slices.Contains(args[:max(dashes, 0)], "--literal")
 	for i := range operands {
-		if m := unquotedText(args, operands, i, takesNames); m != nil && (i > 0 || !takesManyNames) {
+		// Several names may all follow the flags.
+		if m := unquotedText(args, operands, i, takesNames); m != nil && (i > 0 || !takesManyNames(command)) {
 			return m
 		}
 		if m := unquotedTime(args, operands[i]); m != nil {
 			return m
 		}
-		if m := detachedValue(args, operands[i]); m != nil && (len(operands) > 1 || !takesNames) {
+		if m := detachedValue(args, operands[i]); m != nil && (len(operands) > 1 || !needsName(command)) {
 			return m
 		}
-		if isRun && isProgram(operands, i, args[dashes+1:]) {
+		if isRun && !isLiteral && isProgram(operands, i, args[dashes+1:]) {
 			return forgottenDashes(args, operands[i], i == 0)
 		}
 	}
@@ -114,7 +108,7 @@ func findMistake(command *cli.Command, args []string) *mistake {
 }
 
 // textFlags take free text.
-var textFlags = []string{"reason", "client-name"}
+var textFlags = []string{"reason", "client-name", "failure", "search"}
 
 // unquotedText recognises operands[i] as the second word of a flag's text.
 func unquotedText(args []string, operands []operand, i int, takesNames bool) *mistake {
@@ -155,8 +149,9 @@ func unquotedTime(args []string, o operand) *mistake {
 		rest := " " + strings.Join(args[o.at:end], " ")
 		if _, _, err := ParseTime(o.value+rest, time.Now()); err == nil {
 			return &mistake{
-				why:   fmt.Sprintf("without quotes, --%s is only %s", o.flag.Names()[0], render.Pasteable(o.value)),
-				meant: slices.Concat(args[1:o.at-1], []string{args[o.at-1] + rest}, args[end:]),
+				why:       fmt.Sprintf("without quotes, --%s is only %s", o.flag.Names()[0], render.Pasteable(o.value)),
+				meant:     slices.Concat(args[1:o.at-1], []string{args[o.at-1] + rest}, args[end:]),
+				otherwise: "put the name before --" + o.flag.Names()[0],
 			}
 		}
 	}
@@ -171,24 +166,19 @@ func detachedValue(args []string, o operand) *mistake {
 	flag := "--" + o.flag.Names()[0]
 	m := &mistake{otherwise: "put all names before " + flag}
 	_, isBoolean := textfile.ParseBool(o.word)
-	unit, isUnit := unitWords[strings.TrimSuffix(o.word, "s")]
+	_, isDuration := duration.ParseSum(strings.ToLower(o.value + " " + o.word))
 	var joined string
 	switch {
-	case !o.flag.TakesValue() && isBoolean && args[o.at-1] == flag:
+	case !o.flag.TakesValue() && isBoolean && !strings.Contains(args[o.at-1], "="):
 		m.why, joined = fmt.Sprintf("%s takes a value only after \"=\", so %s is a name", flag, o.word), "="+o.word
-	case isDurationFlag(o.flag) && isUnit && isNumber(o.value):
-		m.why, joined = fmt.Sprintf("%s is %s seconds, and %s is a name", flag, o.value, o.word), unit
+	case isDurationFlag(o.flag) && isDuration:
+		m.why = fmt.Sprintf("%s is only %s, and %s is a name", flag, usualDuration(o.value), o.word)
+		joined = strings.ToLower(o.word)
 	default:
 		return nil
 	}
 	m.meant = slices.Concat(args[1:o.at-1], []string{args[o.at-1] + joined}, args[o.at+1:])
 	return m
-}
-
-// unitWords has the units of a duration by their names, without a final s.
-var unitWords = map[string]string{
-	"": "s", "sec": "s", "second": "s", "m": "m", "min": "m", "minute": "m",
-	"h": "h", "hour": "h", "d": "d", "day": "d",
 }
 
 var (
@@ -225,78 +215,30 @@ func forgottenDashes(args []string, program operand, lacksName bool) *mistake {
 			render.Pasteable(program.word)),
 		meant: slices.Concat(args[1:program.at], inserted, args[program.at:]),
 	}
-	if m.otherwise = "make it the first name"; !strings.Contains(program.word, "/") {
+	if m.otherwise = addLiteral; !strings.Contains(program.word, "/") {
 		m.otherwise = "write " + render.Pasteable("/"+program.word) + ", which is the same reference"
 	}
 	return m
 }
 
-// confirmNames says what a doubtful command line would lock, and asks if a person can answer. For a
-// command that takes only one name, a usage error follows, and SayMistake adds the mistake to it.
-func (l *Line) confirmNames(c *cli.Context) error {
+// refuseMistake returns a usage error if the line looks like a mistake.
+func (l *Line) refuseMistake(c *cli.Context) error {
 	m := l.mistake
-	if m == nil || !slices.Contains(lockingCommands, c.Command.HelpName) || c.Bool("key") {
-		return nil
-	}
 	l.mistake = nil
-	names, runs := c.Args().Slice(), ""
-	if c.Command.Name != "run" {
-		names = slices.Concat(names, l.AfterDashes)
-	} else if len(l.AfterDashes) > 0 {
-		runs = ", and runs " + render.QuotedWords(l.AfterDashes) + " on this machine"
+	if m == nil {
+		m = l.findPattern(c)
+	} else if len(l.names(c.Command)) > 1 && (!takesManyNames(c.Command) || c.Bool("key")) {
+		return exit.Usagef("%v", m) // the line cannot be right
 	}
-	l.Out.Say("warning: this locks %d names (%s)%s.\nThat looks wrong: %v\nIf it is right, %s.",
-		len(names), render.JoinFunc(names, ", ", render.Pasteable), runs, m, m.otherwise)
-	if !l.isAttended() {
+	if m == nil {
 		return nil
 	}
-	return l.askToLock(c.Context)
+	return exit.Usagef("%v\nIf the line is right, %s.", m, m.otherwise)
 }
 
-// lockingCommands lock any number of references.
-var lockingCommands = []string{"lockctl run", "lockctl hold", "lockctl lock acquire"}
+func takesManyNames(command *cli.Command) bool { return strings.Contains(command.ArgsUsage, "REF...") }
 
-// isAttended reports whether a question would be seen, and could be answered. A job in the background
-// would stop if it read from the terminal. Input that is already waiting, or its end, is meant for CMD.
-func (l *Line) isAttended() bool {
-	if !l.CanAsk() || l.Out.ErrScreen.Width == 0 || l.hasInput() {
-		return false
-	}
-	foreground, err := unix.IoctlGetInt(int(l.Stdin.(*os.File).Fd()), unix.TIOCGPGRP)
-	return err != nil || foreground == unix.Getpgrp() // only the controlling terminal has a foreground
-}
-
-func (l *Line) askToLock(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, questionTime)
-	defer cancel()
-	typed, err := l.ask(ctx,
-		fmt.Sprintf("Lock them? Without an answer, lockctl does so in %v. Type y or n: ", questionTime))
-	switch {
-	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, io.EOF):
-		l.Out.Say("no answer: continuing, as in a script")
-	case err != nil:
-		return err
-	case !strings.EqualFold(typed, "y") && !strings.EqualFold(typed, "yes"):
-		l.Out.Say("nothing was locked")
-		return exit.Silent(exit.Usage) // 1 could be CMD's exit code
-	}
-	return nil
-}
-
-// notePatterns says on stderr which arguments of a command are taken more literally than they look.
-func (l *Line) notePatterns(c *cli.Context) {
-	names, command := c.Args().Slice(), strings.TrimPrefix(c.Command.HelpName, "lockctl ")
-	if command != "run" {
-		names = slices.Concat(names, l.AfterDashes)
-	} else if l.AfterDashes == nil {
-		return // CMD is among the names, and "run" refuses that
-	}
-	if command == "history" && c.Bool("breaks") {
-		command = "history --breaks"
-	}
-	for _, name := range names {
-		if note := advice.PatternNote(command, name, c.Bool("key"), c.Bool("tree")); note != "" {
-			l.Out.Say("%s", note)
-		}
-	}
+// needsName reports whether command cannot do without an operand. Its only operand is then no part of a flag.
+func needsName(command *cli.Command) bool {
+	return command.ArgsUsage != "" && !strings.HasPrefix(command.ArgsUsage, "[")
 }

@@ -17,8 +17,7 @@ import (
 	"lockd/internal/chans"
 )
 
-// inputInterval is how often a question looks for its answer. A blocking read cannot be interrupted,
-// and would take the input of the command that runs after the question.
+// inputInterval is how often a question looks for its answer. A blocking read cannot be interrupted.
 const inputInterval = 20 * time.Millisecond
 
 // CanAsk reports whether Stdin is a terminal, which Confirm needs.

@@ -19,7 +19,9 @@ func (x *execution) enterOuterLock(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, max(time.Until(x.waitUntil), 0)+x.Timeout)
 	defer cancel()
-	advice.SayIfGroup(ctx, x.cluster, x.Out, x.Names, x.AnyOf)
+	if err := advice.CheckNoGroup(ctx, x.cluster, x.Names, x.AnyOf); err != nil {
+		return err
+	}
 	found, err := x.Env.OuterLocks(ctx, x.cluster, x.Kind, locks.Wants(x.Names, x.Want), x.Limit)
 	if err != nil || len(found) == 0 {
 		return err
