@@ -147,7 +147,7 @@ func unquotedTime(args []string, o operand) *mistake {
 	}
 	for end := len(args); end > o.at; end-- {
 		rest := " " + strings.Join(args[o.at:end], " ")
-		if _, _, err := ParseTime(o.value+rest, time.Now()); err == nil {
+		if _, isTime := parsePeriod(o.value+rest, time.Now(), past); isTime {
 			return &mistake{
 				why:       fmt.Sprintf("without quotes, --%s is only %s", o.flag.Names()[0], render.Pasteable(o.value)),
 				meant:     slices.Concat(args[1:o.at-1], []string{args[o.at-1] + rest}, args[end:]),

@@ -25,6 +25,9 @@ type period struct{ first, last time.Time }
 // ParseTime reads a time as journalctl does (systemd.time(7)), by default in the zone of now. A duration counts back
 // from now, and a weekday is the most recent one. It returns the first and the last millisecond that text can mean.
 func ParseTime(text string, now time.Time) (first, last time.Time, err error) {
+	if err := checkLocalZone(text, now); err != nil {
+		return first, last, err
+	}
 	p, ok := parsePeriod(text, now, past)
 	if !ok {
 		return first, last, fmt.Errorf("%q: write a duration such as 2h or 7d, or a time such as yesterday, %s or %q",
@@ -36,6 +39,9 @@ func ParseTime(text string, now time.Time) (first, last time.Time, err error) {
 // ParseEnd is ParseTime for a time that must be after now. A duration counts forward, and a weekday or a time of day
 // is the next one. It returns the last millisecond that text can mean.
 func ParseEnd(text string, now time.Time) (time.Time, error) {
+	if err := checkLocalZone(text, now); err != nil {
+		return time.Time{}, err
+	}
 	p, ok := parsePeriod(text, now, future)
 	if !ok {
 		return time.Time{}, fmt.Errorf(`%q: write a time such as 18:00, "Mon 08:00" or %q`,

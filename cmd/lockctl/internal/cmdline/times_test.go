@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-	_ "time/tzdata" // the machine may lack the zones
 )
 
 func localTime(t *testing.T, zoneName, text string) time.Time {
