@@ -24,7 +24,8 @@ maps each reference to its labels. The extension tells the format. Each resource
 the labels of the file, and keeps its --expect, its last success and its failures.
 
 lockctl checks the whole file first, and warns of each row that it skips or that does not look
-like the others. It prints each change. If it is interrupted, run it again.
+like the others. --prune is refused if a skipped row may be a resource. lockctl prints each
+change. If it is interrupted, run it again.
 
   lockctl resource apply lab.csv --below lab --prune --dry-run
   lockctl resource apply export.csv --below lab --columns name=Hostname,os`,
@@ -94,6 +95,11 @@ func (a *app) readInventory(r *request, below string) (wanted map[string]api.Lab
 	}
 	if err != nil {
 		return nil, exit.Usagef("%s: %v\nNothing was changed.", r.args[0], err)
+	}
+	omits := func(w inventory.Warning) bool { return w.MayOmitResource }
+	if i := slices.IndexFunc(warnings, omits); i >= 0 && r.Bool("prune") {
+		return nil, exit.Usagef("%s: --prune would remove any resource in the skipped line %d. Correct or delete that "+
+			"line. In YAML, keep only templates outside `resources:`.\nNothing was changed.", r.args[0], warnings[i].Line)
 	}
 	return wanted, nil
 }

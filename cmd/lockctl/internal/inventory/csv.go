@@ -76,7 +76,7 @@ func (p *parser) readTable(text string, h header) (entries []entry, err error) {
 	lines := strings.SplitAfterN(text, "\n", h.line)
 	for i, line := range lines[:h.line-1] {
 		if r := (row{text: line}); hasText(line) && !r.isCommented() && !strings.HasPrefix(line, "sep=") {
-			p.warn(i+1, "skipped %v, which is above the headings", r)
+			p.warnOfOmission(i+1, "skipped %v, which is above the headings", r)
 		}
 	}
 	if h.isCommented() && h.cell(0) != "#" {
@@ -135,7 +135,7 @@ func (p *parser) skipRow(h header, r row) bool {
 		p.warn(r.line, "read %v as a resource; if it is a comment, put a space after the #", r)
 		return false
 	case r.filled() > 1, hasText(strings.Fields(r.text)[0]):
-		p.warn(r.line, "skipped %v as a comment; if it is a resource, put its first cell in quotes", r)
+		p.warnOfOmission(r.line, "skipped %v as a comment; if it is a resource, put its first cell in quotes", r)
 	}
 	return true
 }

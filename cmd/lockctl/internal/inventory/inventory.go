@@ -27,6 +27,8 @@ type Options struct {
 type Warning struct {
 	Line int
 	Text string
+	// MayOmitResource says that the line was skipped, and may be the only mention of a resource.
+	MayOmitResource bool
 }
 
 // An entry is a resource as it is written.
@@ -59,7 +61,12 @@ type parser struct {
 }
 
 func (p *parser) warn(line int, format string, args ...any) {
-	p.warnings = append(p.warnings, Warning{line, fmt.Sprintf(format, args...)})
+	p.warnings = append(p.warnings, Warning{Line: line, Text: fmt.Sprintf(format, args...)})
+}
+
+// warnOfOmission is warn for a skipped line that may be a resource.
+func (p *parser) warnOfOmission(line int, format string, args ...any) {
+	p.warnings = append(p.warnings, Warning{Line: line, Text: fmt.Sprintf(format, args...), MayOmitResource: true})
 }
 
 // Parse returns the labels of each reference in a UTF-8 text. The warnings are sorted by line, and may explain an

@@ -83,7 +83,7 @@ func (y *yamlReader) unwrap(top *yaml.Node) (*yaml.Node, error) {
 	}
 	for i, x := range pairs {
 		if i != at && !hasAnchor(x.value) {
-			y.warn(x.line, "skipped %q, which is not below %q", x.key, pairs[at].key)
+			y.warnOfOmission(x.line, "skipped %q, which is not below %q", x.key, pairs[at].key)
 		}
 	}
 	return pairs[at].value, nil
@@ -119,7 +119,7 @@ func (y *yamlReader) addAll(top *yaml.Node) error {
 	pairs, err := y.pairsOf(top)
 	for _, x := range pairs {
 		if x.isTemplate() {
-			y.warn(x.line, "skipped the template %q; if it is a resource, write its whole reference", x.key)
+			y.warnOfOmission(x.line, "skipped the template %q; if it is a resource, write its whole reference", x.key)
 			continue
 		}
 		if err := y.add(x); err != nil {
@@ -194,8 +194,13 @@ func (y *yamlReader) checkNoGroup(e yamlEntry, hasValue map[string]bool, uses ma
 			return fmt.Errorf("line %d: %q looks like the members of a group; %s, or choose the labels with --columns",
 				x.line, x.key, shapeAdvice)
 		}
-		if !hasValue[x.key] {
-			y.warn(x.line, "skipped %q, which has no value anywhere in the file", x.key)
+		const skipped = "skipped %q, which has no value anywhere in the file"
+		switch {
+		case hasValue[x.key]:
+		case uses[x.key] == 1: // it may be a resource that is indented too far
+			y.warnOfOmission(x.line, skipped, x.key)
+		default:
+			y.warn(x.line, skipped, x.key)
 		}
 	}
 	if mayBeGroup && all(func(x pair) bool { return isList(x.value) && !wordsKey().MatchString(x.key) }) {
