@@ -69,7 +69,11 @@ func (a *app) applyResources(_ context.Context, r *request) error {
 	} else if len(others) > 0 {
 		a.out.Say("resources that are not in the file, and stay without --prune: %d", len(others))
 	}
-	return a.changeResources(r, stored, wanted)
+	if err := a.changeResources(r, stored, wanted); err != nil {
+		return err
+	}
+	a.sayIfNested(r, stored, wanted)
+	return nil
 }
 
 func (a *app) readInventory(r *request, below string) (wanted map[string]api.Labels, err error) {

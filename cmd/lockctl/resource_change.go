@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 
 	"lockd/api"
 	"lockd/cmd/lockctl/internal/advice"
@@ -69,6 +70,37 @@ func (a *app) changeResources(r *request, stored map[string]api.Resource, wanted
 		}
 	}
 	return a.printChanges(r, changes, nil)
+}
+
+// sayIfNested says if a resource that wanted adds to stored is above or below another one.
+func (a *app) sayIfNested(r *request, stored map[string]api.Resource, wanted map[string]api.Labels) {
+	isNew := func(ref string) bool { return wanted[ref] != nil && stored[ref].Ref == "" }
+	exists, tops := make(map[string]bool), make(map[string]bool)
+	for ref := range wanted {
+		if isNew(ref) {
+			top, _, _ := strings.Cut(ref, "/")
+			tops[top] = true
+		}
+	}
+	if len(tops) == 0 {
+		return
+	}
+	tree := "" // stored lacks what is above the command's own reference
+	if len(tops) == 1 {
+		tree = slices.Collect(maps.Keys(tops))[0]
+	}
+	ctx, cancel := withTimeout(r.Context.Context, r.Context, 0)
+	defer cancel()
+	around, _ := storedResources(ctx, r, tree) // a failure only costs a part of the note
+	for _, known := range []map[string]api.Resource{stored, around} {
+		for ref := range known {
+			exists[ref] = true
+		}
+	}
+	for ref, labels := range wanted {
+		exists[ref] = labels != nil
+	}
+	advice.SayIfNested(a.out, exists, isNew)
 }
 
 func sendChange(r *request, change resourceChange) (err error) {

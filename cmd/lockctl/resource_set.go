@@ -63,6 +63,7 @@ func (a *app) setResource(ctx context.Context, r *request) error {
 	if old := stored[ref].Expect; change.Expect != nil && old != 0 {
 		a.out.Say("this replaced --expect %s of %s", render.Expect(old), render.Name(ref))
 	}
+	defer a.sayIfNested(r, stored, map[string]api.Labels{ref: change.After})
 	return a.printChanges(r, []resourceChange{change}, nil)
 }
 

@@ -1,6 +1,9 @@
 package advice
 
 import (
+	"fmt"
+	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -49,4 +52,27 @@ func SayWhatRemovalLoses(out *render.Printer, x api.Resource) {
 	} else if i := slices.IndexFunc(x.Holders, func(h api.NamedHold) bool { return h.Ref == x.Ref }); i >= 0 {
 		out.Say(stays, render.Conflict(name, []api.Hold{x.Holders[i].Hold}))
 	}
+}
+
+// SayIfNested says if one resource is below another, and one of the two is new. Locks without --tree do not
+// exclude each other there.
+func SayIfNested(out *render.Printer, isResource map[string]bool, isNew func(ref string) bool) {
+	var examples []string
+	for _, ref := range slices.Sorted(maps.Keys(isResource)) {
+		for above := path.Dir(ref); isResource[ref] && above != "."; above = path.Dir(above) {
+			if isResource[above] && (isNew(ref) || isNew(above)) {
+				examples = append(examples, render.Name(ref)+" is below the resource "+render.Name(above))
+				break
+			}
+		}
+	}
+	if len(examples) == 0 {
+		return
+	}
+	text := examples[0] + ", so two jobs can get both at once. A job that needs the upper one with everything " +
+		"below it must add --tree"
+	if more := len(examples) - 1; more > 0 {
+		text += fmt.Sprintf(". Other resources that are below one: %d", more)
+	}
+	out.Say("%s", text)
 }
