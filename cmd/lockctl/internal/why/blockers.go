@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"lockd/api"
 	"lockd/client"
@@ -40,11 +41,13 @@ func obstacles(ctx context.Context, cluster *client.Client, r *api.RunRequest) (
 	text += frozenText(ctx, cluster, r)
 	var holds []api.NamedHold
 	hasSlots := r.Limit > 1
+	nearby := sync.OnceValue(func() []api.NamedHold { return holdsAround(ctx, cluster, r) })
 	for _, blocker := range blockingRuns(r.Blockers)[:min(len(r.BlockedBy), maxBlockers)] {
 		run, err := cluster.RunGet(ctx, blocker.id, client.OfUser(blocker.user), client.Most(locks.MaxRead))
 		if err != nil {
 			continue
 		}
+		run.Holds = withHoldsInTheWay(run, r, nearby)
 		hasSlots = hasSlots || slices.ContainsFunc(run.Holds, func(h api.NamedHold) bool { return h.Limit > 1 })
 		if i := slices.IndexFunc(run.Holds, func(h api.NamedHold) bool { return subject(h, r) != "" }); i >= 0 {
 			holds = append(holds, run.Holds[i])
@@ -71,6 +74,45 @@ func obstacles(ctx context.Context, cluster *client.Client, r *api.RunRequest) (
 	tokens := render.JoinFunc(holds, " ", func(h api.NamedHold) string { return render.Token(h.Token) })
 	text += advice.Indented(advice.Remedies(ctx, cluster, nil, holds))
 	return text, fmt.Sprint(r.BlockedBy, r.FrozenBy, r.Parked, tokens)
+}
+
+// withHoldsInTheWay returns the holds of run. If they are only the first page and none is in the way of r, it adds
+// the run's holds among nearby. A run may hold millions of names, so its other pages are not read.
+func withHoldsInTheWay(run *api.RunState, r *api.RunRequest, nearby func() []api.NamedHold) []api.NamedHold {
+	isInTheWay := func(h api.NamedHold) bool { return subject(h, r) != "" }
+	if run.Next == "" || slices.ContainsFunc(run.Holds, isInTheWay) {
+		return run.Holds
+	}
+	holds := slices.Clone(run.Holds)
+	for _, h := range nearby() {
+		if h.User == run.User && h.RunID == run.RunID {
+			holds = append(holds, h)
+		}
+	}
+	return holds
+}
+
+// holdsAround returns the first holds on, above and below the names of r. It leaves out what it cannot read.
+func holdsAround(ctx context.Context, cluster *client.Client, r *api.RunRequest) (holds []api.NamedHold) {
+	k := kindOf(r)
+	for i, name := range locks.Requested(r) {
+		n, err := k.Get(ctx, cluster, name, client.Most(locks.MaxRead))
+		if err != nil {
+			continue
+		}
+		holds = append(holds, n.CoveredBy...)
+		entries := []*locks.Entry{n}
+		if k == locks.Reference && (r.Where != nil || r.Refs[i].Scope == api.Tree) {
+			below, _, _, _ := k.List(ctx, cluster, client.Page{Prefix: name + "/", Limit: locks.MaxRead})
+			entries = append(entries, below...)
+		}
+		for _, e := range entries {
+			for _, h := range e.Holders {
+				holds = append(holds, k.Named(e.Name, h))
+			}
+		}
+	}
+	return holds
 }
 
 // slotsText has a line for each of the first names of r whose slots stay empty because the limits differ.
@@ -102,8 +144,11 @@ func subject(h api.NamedHold, r *api.RunRequest) string {
 	return ""
 }
 
-// waiterText is for a run that is in the way only with its request.
+// waiterText is for a run of which no hold was found in the way.
 func waiterText(run *api.RunState) string {
+	if run.Request == nil && run.HoldCount > len(run.Holds) {
+		return fmt.Sprintf("run %s holds a name that is in the way, among %d", run.RunID, run.HoldCount)
+	}
 	if r := run.Request; r != nil && wentAhead(r.Attributes, r.PromotedBy, r.Reason) != "" {
 		return "run " + run.RunID + " waits, too, and " + wentAhead(r.Attributes, r.PromotedBy, r.Reason)
 	}

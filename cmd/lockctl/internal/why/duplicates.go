@@ -1,10 +1,12 @@
 package why
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
 	"lockd/api"
+	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/render"
 )
@@ -26,9 +28,12 @@ func (e *Explanation) duplicateLines() (lines []string) {
 }
 
 // duplicateNotice is the notice of the duplicate r of run.
-func duplicateNotice(run *api.RunState, r *api.RunRequest, names, note string) (text, situation string) {
+func duplicateNotice(ctx context.Context, cluster *client.Client, run *api.RunState, r *api.RunRequest,
+	names, note string,
+) (text, situation string) {
 	var lines []string
-	for _, h := range run.Holds {
+	nearby := func() []api.NamedHold { return holdsAround(ctx, cluster, r) }
+	for _, h := range withHoldsInTheWay(run, r, nearby) {
 		if name := subject(h, r); name != "" && h.Session != "" && len(lines) < maxBlockers {
 			lines = append(lines, render.Conflict(name, []api.Hold{h.Hold}))
 			situation += " " + render.Token(h.Token)
@@ -36,8 +41,8 @@ func duplicateNotice(run *api.RunState, r *api.RunRequest, names, note string) (
 	}
 	if first := run.Request; first != nil {
 		line := "it waits for " + render.Name(requestText(first))
-		if client := render.Client(first.Client); client != "" {
-			line += ", " + client
+		if who := render.Client(first.Client); who != "" {
+			line += ", " + who
 		}
 		lines = append(lines, line)
 	}

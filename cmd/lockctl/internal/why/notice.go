@@ -48,7 +48,7 @@ func Notify(ctx context.Context, say func(string, ...any), notice func(context.C
 func QueueNotice(ctx context.Context, cluster *client.Client, run *api.RunState, r *api.RunRequest, names, note string,
 ) (text, situation string) {
 	if r != run.Request {
-		return duplicateNotice(run, r, names, note)
+		return duplicateNotice(ctx, cluster, run, r, names, note)
 	}
 	lines, situation := obstacles(ctx, cluster, r)
 	if r.Position > 1 && wentAhead(r.Attributes, r.PromotedBy, r.Reason) == "" {
@@ -72,7 +72,7 @@ func HoldNotice(ctx context.Context, cluster *client.Client, run string) (text, 
 	}
 	names := render.Name(render.Requested(r, ", "))
 	if r != own.Request {
-		return duplicateNotice(own, r, names, "")
+		return duplicateNotice(ctx, cluster, own, r, names, "")
 	}
 	text = "waiting for " + names
 	count, isPart := countAhead(ctx, cluster, r)
