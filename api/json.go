@@ -13,8 +13,8 @@ import (
 )
 
 // Marshal returns the JSON of a request or an answer. Text that is not UTF-8 is an
-// error: JSON would change it, and two names might become one.
-func Marshal(v any) ([]byte, error) { return json.Marshal(v) }
+// error: JSON would change it, and two names might become one. Labels are sorted.
+func Marshal(v any) ([]byte, error) { return json.Marshal(v, json.Deterministic(true)) }
 
 // Unmarshal reads an answer or an event into v. It ignores unknown fields, because
 // newer servers may send more.

@@ -26,8 +26,8 @@ type Response struct {
 // Refusal returns the response that carries p.
 func Refusal(p *api.Problem) Response { return Response{Status: p.Status, Body: p} }
 
-// MarshalOptions replace text that is not UTF-8, which an error message may contain.
-var MarshalOptions = jsontext.AllowInvalidUTF8(true)
+// MarshalOptions replace text that is not UTF-8, which an error message may contain, and sort labels.
+var MarshalOptions = json.JoinOptions(jsontext.AllowInvalidUTF8(true), json.Deterministic(true))
 
 // Marshal returns the JSON of a body.
 func Marshal(body any) []byte {
