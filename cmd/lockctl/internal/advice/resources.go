@@ -70,7 +70,7 @@ func SayIfNested(out *render.Printer, isResource map[string]bool, isNew func(ref
 		return
 	}
 	text := examples[0] + ", so two jobs can get both at once. A job that needs the upper one with everything " +
-		"below it must add --tree"
+		"below it must lock it by name with --tree, not with --where or --select"
 	if more := len(examples) - 1; more > 0 {
 		text += fmt.Sprintf(". Other resources that are below one: %d", more)
 	}

@@ -223,8 +223,7 @@ func (n writtenName) mistakeInLookup(use nameUse) *mistake {
 	case n.c.Command.Name == "set":
 		m.why += ". To change many resources, use \"lockctl resource apply\""
 	default:
-		m.why += ". To see the names that begin like it: lockctl " +
-			render.QuotedWords(append([]string{"list"}, unlessEmpty(prefix)...))
+		m.meant = append([]string{"list"}, unlessEmpty(prefix)...)
 	}
 	return m
 }
