@@ -160,8 +160,8 @@ func timelineQuery(r *request, now time.Time) (q client.TimelineQuery, err error
 			return q, exit.Usagef("%s: --since %v", r.Command.HelpName, err)
 		}
 		if q.Since.After(now.Add(maxClockSkew)) { // such as "--since 23:00" on the next morning
-			return q, exit.Usagef("%s: --since means %s, which is in the future. Name the day, as in \"yesterday 23:00\"",
-				r.Command.HelpName, render.Time(q.Since))
+			return q, exit.Usagef("%s: --since means %s, which is in the future. "+
+				"Name the day, as in \"yesterday 23:00\"", r.Command.HelpName, render.Time(q.Since))
 		}
 	}
 	if span, hasPlus := strings.CutPrefix(r.String("until"), "+"); hasPlus {

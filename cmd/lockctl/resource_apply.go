@@ -103,7 +103,8 @@ func (a *app) readInventory(r *request, below string) (wanted map[string]api.Lab
 	omits := func(w inventory.Warning) bool { return w.MayOmitResource }
 	if i := slices.IndexFunc(warnings, omits); i >= 0 && r.Bool("prune") {
 		return nil, exit.Usagef("%s: --prune would remove any resource in the skipped line %d. Correct or delete that "+
-			"line. In YAML, keep only templates outside `resources:`.\nNothing was changed.", r.args[0], warnings[i].Line)
+			"line. In YAML, keep only templates outside `resources:`.\nNothing was changed.",
+			r.args[0], warnings[i].Line)
 	}
 	return wanted, nil
 }

@@ -80,8 +80,8 @@ lockctl cannot stop processes of another user: for a job that needs root, run "s
 run", not "lockctl run REF -- sudo". Nor can it stop what a service does for CMD, as with
 docker exec, systemd-run or ssh. For work on another machine, use "lockctl ssh".
 
-If a REF looks like a program, or like the rest of a --reason without quotes, lockctl says on
-stderr what it locks. At a terminal it asks first.
+If a REF looks like a program, or like the rest of a --reason without quotes, lockctl refuses
+the line, and prints the one that you probably meant.
 
 CMD survives an outage of 8s with the default --ttl, and one of 90s with --ttl 2m. The lock of a
 dead machine stays for the whole --ttl. If CMD ends during an outage, lockctl tries to release

@@ -187,7 +187,7 @@ func (n writtenName) mistakeInFreeze() *mistake {
 	root, isPattern := patternRoot(n.word)
 	switch {
 	case isListOfPaths(n.word):
-		return &mistake{why: render.Pasteable(n.word) + " is one name, not a list. Freeze each with a command of its own"}
+		return &mistake{why: render.Pasteable(n.word) + " is one name, not a list. Freeze each name separately"}
 	case isPattern && root == "":
 		return &mistake{why: n.noWildcards() + noTopTree}
 	case isPattern:

@@ -96,5 +96,8 @@ func (e *Explanation) runStep(flags, effect string) []advice.Step {
 	if e.Kind == locks.Key && strings.HasPrefix(e.Name, "-") {
 		return []advice.Step{}
 	}
+	if strings.Contains(e.Name, "*") {
+		flags += "--literal "
+	}
 	return []advice.Step{step("lockctl run "+e.Kind.Flag()+flags+render.PasteableRef(e.Name)+" -- CMD", effect)}
 }
