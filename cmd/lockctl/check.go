@@ -91,6 +91,9 @@ func (a *app) checkOverdue(c *cli.Context) error {
 
 func (a *app) explainUnreachable(err error) error {
 	if a.isUnconfigured && errors.Is(err, client.ErrUnreachable) {
+		if dir := a.stoppedNode(defaultSockets); dir != "" {
+			return fmt.Errorf("%w; %s", err, startNode(dir))
+		}
 		return fmt.Errorf("%w; neither LOCKD_CREDENTIALS nor LOCKD_ADDR is set", err)
 	}
 	return err

@@ -36,9 +36,6 @@ The CA of a tls-cert always comes from --cacert. lockctl warns if FILE does not 
 			if err != nil {
 				return exit.With(exit.Refused, err)
 			}
-			if other := c.String("credentials"); other != "" && other != args[0] {
-				a.out.Say("warning: --credentials has no effect here. The command uses the token in %s", args[0])
-			}
 			cluster, err := a.connect(c, func(config *client.Config) {
 				_, noSocket := a.findSocket(c)
 				isRemote := len(config.Addrs) > 0 && !strings.HasPrefix(config.Addrs[0], "unix:")
@@ -181,7 +178,11 @@ then pose as any web site. docs/PAGE.md has safer ways.
 	})
 	askNode := command.Action
 	command.Action = a.withArguments(0, 0, func(c *cli.Context, _ []string) error {
-		source := cmp.Or(c.String("credentials"), a.env.Get("LOCKD_CREDENTIALS"))
+		named, err := a.namedCluster(c)
+		if err != nil {
+			return err
+		}
+		source := named.Credentials
 		if _, err := a.findSocket(c); err == nil || source == "" || c.IsSet("socket") {
 			return askNode(c)
 		}

@@ -6,14 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
 	"syscall"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
-	"lockd/api"
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/cmdline"
@@ -81,10 +79,11 @@ func (a *app) run(ctx context.Context, args []string) int {
 		defer stop()
 	}
 	err := a.line.Run(ctx, a.root(args...), args)
-	if text := advice.ExplainIn(a.line.Command(), err); text != "" {
+	code := exit.Code(ctx, err)
+	stopped := a.explainStoppedNode(err)
+	if text := cmp.Or(stopped, advice.ExplainIn(a.line.Command(), err)); text != "" {
 		a.out.Say("%s", text)
 	}
-	code := exit.Code(ctx, err)
 	a.gotInterrupt = errors.Is(context.Cause(ctx), exit.Interrupted{Signal: syscall.SIGINT})
 	if code == exit.Usage {
 		a.line.SayMistake()
@@ -94,7 +93,7 @@ func (a *app) run(ctx context.Context, args []string) int {
 		fmt.Fprintf(a.out.Stdout, "(exit %d)\n", code)
 	}
 	access := advice.Access{SocketDenied: a.socketDenied, FromCredentials: health.FromCredentials(a.config)}
-	access.Unconfigured = a.isUnconfigured
+	access.Unconfigured = a.isUnconfigured && stopped == ""
 	access.SayRemedies(a.out, a.line.String(), err, code)
 	return code
 }
@@ -116,6 +115,7 @@ func (a *app) root(args ...string) *cli.App {
 		BashComplete:              a.complete(nil),
 	}
 	a.line.Prepare(root, a.sections(args), a.commonFlags)
+	refuseIgnoredFlags(root.Commands)
 	return root
 }
 
@@ -138,48 +138,6 @@ func (a *app) commonFlags() []cli.Flag {
 			Usage: "answer in `FORMAT`: table, json, or plain (tabs and no header, for cut and awk)",
 		},
 	}
-}
-
-// connect returns a client as the flags and the environment say. change may adapt its
-// configuration.
-func (a *app) connect(c *cli.Context, change func(*client.Config)) (*client.Client, error) {
-	if c.Duration("timeout") <= 0 {
-		return nil, exit.Usagef("--timeout %v: choose a positive duration", c.Duration("timeout"))
-	}
-	config := configFromFlags(c)
-	if change != nil {
-		change(&config)
-	}
-	if len(config.Addrs) == 0 && config.Credentials == "" && config.TokenFile == "" {
-		switch path, err := a.findSocket(c); {
-		case err == nil:
-			config.Addrs = []string{"unix:" + path}
-		case exit.Code(c.Context, err) == exit.Denied:
-			a.socketDenied = true
-		}
-	}
-	a.warnOfOverriddenCredentials(c, config)
-	a.config = config
-	a.isUnconfigured = len(config.Addrs) == 0 && config.Credentials == ""
-	return client.New(config)
-}
-
-// configFromFlags returns the configuration that the flags and the environment give.
-func configFromFlags(c *cli.Context) client.Config {
-	config := client.ConfigFromEnv()
-	config.Logger = slog.New(slog.DiscardHandler)
-	config.Name = api.AgentLockctl // whatever the program's file is called
-	config.PlainHTTP = true        // a WebSocket does not pay for a few requests
-	config.Addrs = client.SplitAddrs(cmp.Or(c.String("addr"), os.Getenv("LOCKD_ADDR")))
-	for flag, field := range map[string]*string{
-		"credentials": &config.Credentials, "token-file": &config.TokenFile, "cacert": &config.CACert,
-		"client-cert": &config.ClientCert, "client-key": &config.ClientKey,
-	} {
-		if c.IsSet(flag) {
-			*field = c.String(flag)
-		}
-	}
-	return config
 }
 
 // request is what a command that asks the cluster needs: its flags, its arguments and

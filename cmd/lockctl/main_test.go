@@ -208,7 +208,6 @@ func TestManualPagesKeepWhatRoffWouldTakeForItsOwn(t *testing.T) {
 }
 
 func TestCompletion(t *testing.T) {
-	t.Setenv("LOCKD_ADDR", "http://127.0.0.1:1")
 	for line, want := range map[string]string{
 		"st":                     "status",
 		"key ":                   "acquire get list release",
@@ -225,7 +224,7 @@ func TestCompletion(t *testing.T) {
 		"key get -- --":          "",
 	} {
 		var out strings.Builder
-		a := testApp(&out)
+		a := newApp(nil, &out, &out, []string{"LOCKD_ADDR=http://127.0.0.1:1"})
 		args := slices.Concat([]string{"lockctl"}, strings.Split(line, " "), []string{cmdline.CompletionFlag})
 		if code := a.run(t.Context(), args); code != 0 {
 			t.Errorf("%q: exit code %d", line, code)

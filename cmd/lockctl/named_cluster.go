@@ -8,8 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
-
 	"lockd/api"
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/credentials"
@@ -18,6 +16,9 @@ import (
 
 // compareTimeout limits each attempt to find out which cluster an address belongs to.
 const compareTimeout = 2 * time.Second
+
+// tokenCheckTimeout is how long a command that works without a quorum waits for the check of a token.
+const tokenCheckTimeout = time.Second
 
 var errOtherCluster = errors.New("it names another cluster")
 
@@ -41,7 +42,7 @@ func (a *app) checkNamedCluster(ctx context.Context, r *request) error {
 		err = a.compareCredentials(ctx, r, status)
 	}
 	if err == nil && len(addrs) > 0 {
-		flag, err = "--addr", compareAddresses(ctx, r, status, addrs)
+		flag, err = "--addr", a.compareAddresses(ctx, r, status, addrs)
 	}
 	if err == nil {
 		a.warnOfStrangers(ctx, status, addrs)
@@ -76,29 +77,43 @@ func (a *app) compareCredentials(ctx context.Context, r *request, local *api.Sta
 	if hasCA && (r.String("addr") != "" || credentials.NamesMember(ctx, content.Addresses, local)) {
 		return nil // the check of the token would need a leader
 	}
-	_, err = a.accessWith(ctx, r.cluster, r.String("credentials"))
-	hasToken := exit.Code(ctx, err) != exit.Denied
+	hasToken := a.mayHaveToken(ctx, r)
 	if !hasToken && !hasCA {
 		return errors.New("its token does not work here")
 	}
 	if r.String("addr") != "" { // it overrides the addresses
 		return nil
 	}
-	err = compareAddresses(ctx, r, local, content.Addresses)
+	err = a.compareAddresses(ctx, r, local, content.Addresses)
 	if hasToken && hasCA && !errors.Is(err, errOtherCluster) { // the members may have moved since
 		return nil
 	}
 	return err
 }
 
+// mayHaveToken reports false if the local cluster refuses the token of --credentials. That needs a quorum, so a
+// command that only reads does not wait long for it.
+func (a *app) mayHaveToken(ctx context.Context, r *request) bool {
+	if onlyReads(r) {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, tokenCheckTimeout)
+		defer cancel()
+	}
+	_, err := a.accessWith(ctx, r.cluster, r.String("credentials"))
+	return exit.Code(ctx, err) != exit.Denied
+}
+
 // compareAddresses returns nil if addrs lead to the local cluster, which has that status.
-func compareAddresses(ctx context.Context, r *request, local *api.Status, addrs []string) error {
+func (a *app) compareAddresses(ctx context.Context, r *request, local *api.Status, addrs []string) error {
 	if credentials.NamesMember(ctx, addrs, local) {
 		return nil
 	}
 	// They may be those of a load balancer.
 	authority, _ := r.cluster.ClientAuthority(ctx) // without it, only the status can tell
-	config := configFromFlags(r.Context)
+	config, err := a.configFromFlags(r.Context)
+	if err != nil {
+		return err
+	}
 	config.Addrs = addrs
 	named, err := statusWith(ctx, config)
 	if err != nil {
@@ -134,11 +149,15 @@ func (a *app) warnOfIgnoredVariable(ctx context.Context, r *request) {
 		a.out.Say("warning: only lockd reads LOCKD_SOCKET. This command uses %s: for another, give --socket",
 			a.config.Addrs[0])
 	}
-	variable, addrs := "LOCKD_ADDR", client.SplitAddrs(a.env.Get("LOCKD_ADDR"))
-	if source := a.env.Get("LOCKD_CREDENTIALS"); len(addrs) == 0 && source != "" {
+	named, _ := a.namedCluster(r.Context) // findSocket has reported an error
+	variable, addrs := "LOCKD_ADDR", named.Addrs
+	if source := named.Credentials; len(addrs) == 0 && source != "" {
 		if content, err := credentials.Read(source); err == nil {
 			variable, addrs = "LOCKD_CREDENTIALS", content.Addresses
 		}
+	}
+	if a.env.Get(variable) == "" {
+		variable = "the cluster of the outer lock"
 	}
 	if len(addrs) == 0 || strings.HasPrefix(addrs[0], "unix:") {
 		return
@@ -146,15 +165,5 @@ func (a *app) warnOfIgnoredVariable(ctx context.Context, r *request) {
 	if local, err := r.cluster.Status(ctx); err == nil && !credentials.NamesMember(ctx, addrs, local) {
 		a.out.Say("warning: this command ignores %s, and works on the cluster of this machine, at %s",
 			variable, a.config.Addrs[0])
-	}
-}
-
-// warnOfOverriddenCredentials warns if variables replace both the addresses and the token of --credentials, which
-// then has no say in the choice of the cluster.
-func (a *app) warnOfOverriddenCredentials(c *cli.Context, config client.Config) {
-	hasAddrVariable := c.String("addr") == "" && len(config.Addrs) > 0
-	hasTokenVariable := !c.IsSet("token-file") && config.TokenFile != ""
-	if c.String("credentials") != "" && hasAddrVariable && hasTokenVariable {
-		a.out.Say("warning: LOCKD_ADDR and LOCKD_TOKEN_FILE override --credentials: unset them to use its cluster")
 	}
 }

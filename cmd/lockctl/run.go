@@ -134,8 +134,16 @@ func (a *app) execute(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	cluster, err := a.clusterToInherit(c)
+	if err != nil {
+		return err
+	}
+	inherited, err := a.env.ClusterVariables(cluster)
+	if err != nil {
+		return err
+	}
 	return run.Execute(c.Context, run.Host{
-		Stdin: a.stdin, Out: a.out, Env: a.env,
+		Stdin: a.stdin, Out: a.out, Env: a.env.With(inherited),
 		Connect: func(change func(*client.Config)) (*client.Client, error) { return a.connect(c, change) },
 		WithTimeout: func(ctx context.Context, wait time.Duration) (context.Context, context.CancelFunc) {
 			return withTimeout(ctx, c, wait)

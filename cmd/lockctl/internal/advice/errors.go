@@ -40,7 +40,7 @@ func ExplainIn(command string, err error) string {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return text + "\nIs the cluster running? Does LOCKD_ADDR (or --addr) name its client URLs? cron, sudo and " +
 			"systemd do not pass it on, and it overrides the addresses in credentials. \"make cluster\" starts a " +
-			"local cluster, and \"sudo lockd init\" an installed one."
+			"local cluster, and \"sudo systemctl start lockd\" an installed node."
 	}
 	return text
 }

@@ -26,7 +26,9 @@ const (
 	OuterTokens = "LOCKD_OUTER_FENCES"
 	// OuterLocks has a Lock for each name of each "lockctl run" and "lockctl fence" around a command.
 	OuterLocks = "LOCKD_OUTER_LOCKS"
-	Session    = "LOCKD_SESSION"
+	// OuterCluster says which cluster has the innermost lock. See Env.Cluster.
+	OuterCluster = "LOCKD_OUTER_CLUSTER"
+	Session      = "LOCKD_SESSION"
 	// Label is followed by the key of a label. Those variables are of the innermost lock on resources.
 	Label = "LOCKD_LABEL_"
 	// PreviousFailure says how an earlier holder has failed, or that it expired or was broken. It is empty if not.
