@@ -55,7 +55,9 @@ func acquireFlags() []acquireFlag {
 			Usage: "hold it as long as session `ID` lives (\"lockctl session open\")"}},
 		{inRun, &cli.DurationFlag{Name: "ttl", Value: joblease.DefaultTTL,
 			Usage: "let the cluster give the lock away `DURATION` after it last heard from lockctl"}},
-		{inKey | inLock, &cli.DurationFlag{Name: "ttl",
+		{inLock, &cli.DurationFlag{Name: "ttl", DefaultText: "2m with --export",
+			Usage: "open a session for it, which ends `DURATION` after the last keepalive"}},
+		{inKey, &cli.DurationFlag{Name: "ttl",
 			Usage: "open a session for it, which ends `DURATION` after the last keepalive"}},
 		{inKey | inLock, &cli.BoolFlag{Name: "persistent",
 			Usage: "hold it until it is released or broken, even if your script crashes"}},
@@ -158,6 +160,9 @@ func isPersistent(c *cli.Context) bool { return c.Bool("persistent") || c.Comman
 func ttlOf(c *cli.Context) api.Duration {
 	if isPersistent(c) && c.Duration("wait") > 0 {
 		return api.Duration(waitingTTL)
+	}
+	if isRenewed(c) && !c.IsSet("ttl") {
+		return api.Duration(exportTTL)
 	}
 	return api.Duration(c.Duration("ttl"))
 }

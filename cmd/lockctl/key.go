@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/urfave/cli/v2"
 
@@ -52,12 +54,14 @@ func (a *app) keyAcquire() *cli.Command {
 func (a *app) keyRelease() *cli.Command {
 	return &cli.Command{
 		Name: "release", Usage: "give a key back, or leave its queue", ArgsUsage: "KEY",
-		Description:  `  lockctl key release deploy --run-id "$BUILD_ID"`,
-		Flags:        append([]cli.Flag{runFlag(), sessionFlag(), tokenFlag(), failureFlag()}, liftFlags()...),
+		Description: `Only --success records a success, as with "lockctl lock release".
+
+  lockctl key release deploy --run-id "$BUILD_ID" --success`,
+		Flags:        slices.Concat([]cli.Flag{runFlag(), sessionFlag(), tokenFlag()}, outcomeFlags(), liftFlags()),
 		BashComplete: a.complete(completeNames(locks.Key)),
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
-			if r.IsSet("user") && r.IsSet("failure") {
-				return exit.Usagef("%s: choose --user or --failure, not both", r.Command.HelpName)
+			if err := checkOutcomeFlags(r.Context); err != nil {
+				return err
 			}
 			if r.IsSet("user") {
 				return a.lift(ctx, r, locks.Key)
@@ -66,13 +70,16 @@ func (a *app) keyRelease() *cli.Command {
 			if err != nil {
 				return err
 			}
-			ask := api.KeyRelease{Key: r.args[0], RunID: run, Token: r.Uint64("token"), Failed: outcomeOf(r.Context)}
-			ask.Session = r.String("session")
+			ask := api.KeyRelease{Key: r.args[0], RunID: run, Session: r.String("session")}
 			release := advice.Release{Kind: locks.Key, Names: r.args, Run: run, NamesSession: ask.Session != ""}
-			say := a.checkOutcome(ctx, r, release)
+			v, err := decide(ctx, r, release)
+			if err != nil {
+				return err
+			}
+			ask.Failed, ask.Token = v.outcome, cmp.Or(r.Uint64("token"), v.tokens[ask.Key])
 			got, err := r.cluster.KeyRelease(ctx, ask)
 			if err == nil {
-				say(got.Kept)
+				a.sayVerdict(ctx, r, v, got.Kept)
 			}
 			err = advice.KeyHeldElsewhere(ctx, r.cluster, ask.Key, run, err)
 			return a.liftByToken(ctx, r, locks.Key, run, show(a, keyReleasedTable)(got, err))
@@ -149,7 +156,7 @@ func checkAcquire(c *cli.Context, names []string) error {
 		return exit.Usagef("choose --session or --ttl, not both")
 	case c.Bool("persistent") && (c.IsSet("session") || c.IsSet("ttl")):
 		return exit.Usagef("a --persistent lock has no lease: leave out --session and --ttl, or --persistent")
-	case !c.Bool("persistent") && c.String("session") == "" && c.Duration("ttl") == 0:
+	case !c.Bool("persistent") && c.String("session") == "" && ttlOf(c) == 0:
 		return exit.Usagef("how long may the lock outlive your script? Add --ttl DURATION or the --session that you " +
 			"renew, or --persistent to hold it until it is released")
 	}

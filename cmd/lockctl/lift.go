@@ -57,8 +57,8 @@ func (a *app) liftByToken(ctx context.Context, r *request, k locks.Kind, run str
 		return refusal
 	}
 	h := k.Named(n.Name, n.Holders[i])
-	why := "only that user can report a --failure"
-	if !r.IsSet("failure") { // it asks first, because the node would log a forbidden break as the user's fault
+	why := "only that user can report a --" + outcomeFlag(r.Context)
+	if outcomeFlag(r.Context) == "" { // it asks first, because the node would log a forbidden break as the user's fault
 		permission, err := r.cluster.Can(ctx, "", "break", api.Name{Key: h.Key, Ref: h.Ref})
 		if err != nil {
 			return refusal
@@ -85,6 +85,10 @@ func (a *app) sendLifts(ctx context.Context, r *request, k locks.Kind, names []s
 	}
 	if len(done.Refs) == 0 {
 		return err
+	}
+	if k == locks.Key { // a release has one key
+		got := &api.KeyReleased{Result: done.Result, Key: names[0], RunID: holds[0].RunID, Token: holds[0].Token}
+		return a.out.Print(got, keyReleasedTable(got))
 	}
 	return errors.Join(a.out.Print(done, t), err)
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strconv"
@@ -25,17 +24,18 @@ import (
 func (a *app) lockAcquire() *cli.Command {
 	return &cli.Command{
 		Name: "acquire", Usage: "lock references, all of them or none", ArgsUsage: "REF...",
-		Description: `Name the lifetime of the locks with --ttl, --session or --persistent.
+		Description: `Name the lifetime of the locks with --export, --ttl, --session or --persistent.
 
-With --export lockctl prints commands for a shell to evaluate. They set LOCKD_REF,
-LOCKD_RUN_ID, LOCKD_SESSION and LOCKD_FENCE (the token), which "lockctl keepalive" and
-"lockctl lock release" read, and LOCKD_SLOT and LOCKD_LABEL_* as for "lockctl run". Without
---run-id the shell becomes a run of its own. If the lock is not granted, the evaluated
-command fails with lockctl's exit code.
+With --export lockctl prints commands for a shell to evaluate. They renew the lease while that
+shell lives, and release the locks when it exits or is killed. With --session or --persistent,
+they do neither. They set LOCKD_REF, LOCKD_RUN_ID, LOCKD_SESSION and LOCKD_FENCE (the token),
+which "lockctl lock release" reads, and LOCKD_SLOT and LOCKD_LABEL_* as for "lockctl run". Later
+commands of lockctl use the same cluster. Without --run-id the shell becomes a run of its own. If
+the lock is not granted, the evaluated command fails with lockctl's exit code.
 
 With --any N lockctl locks N of the references, and prints only those.
 
-  eval "$(lockctl lock acquire prod/db --ttl 10m --wait 1h --export)" || exit
+  eval "$(lockctl lock acquire prod/db --wait 1h --export)" || exit
   lockctl lock acquire prod/db prod/api --run-id "$BUILD_ID" --ttl 1h
   lockctl lock acquire prod --tree --run-id disks --persistent --reason "moving disks"`,
 		Flags: flagsOf(inLock, "",
@@ -56,8 +56,14 @@ func (a *app) acquireLocks(ctx context.Context, r *request) error {
 	if err := checkAcquire(r.Context, r.args); err != nil {
 		return fmt.Errorf("%s: %w", r.Command.HelpName, err)
 	}
-	defer a.hintKinds(ctx, r, locks.Reference)()
+	var cluster string
 	var err error
+	if r.Bool("export") {
+		if cluster, err = a.prepareExport(r.Context); err != nil {
+			return err
+		}
+	}
+	defer a.hintKinds(ctx, r, locks.Reference)()
 	if ask.Refs, err = a.avoidOuterLocks(ctx, r, ask.RunID, locks.Reference); err != nil {
 		return err
 	}
@@ -78,7 +84,7 @@ func (a *app) acquireLocks(ctx context.Context, r *request) error {
 	if !r.Bool("export") {
 		return a.printAcquired(got)
 	}
-	if err := a.printExports(got, &ask); err != nil {
+	if err := a.printExports(r.Context, got, &ask, cluster); err != nil {
 		release := func(l api.LockGrant) string {
 			n := &locks.Entry{Kind: locks.Reference, Name: l.Ref}
 			return advice.ReleaseCommand(n, api.Hold{RunID: ask.RunID, Token: l.Token})
@@ -98,52 +104,31 @@ func (a *app) printAcquired(got *api.LockAcquired) error {
 	return a.out.Print(got, locksAcquiredTable(got))
 }
 
-// printExports prints shell commands that set the variables of the locks.
-func (a *app) printExports(got *api.LockAcquired, ask *api.LockAcquire) error {
-	var names []string
-	var tokens []uint64
-	var labels []api.Labels
-	slots := make(map[string]int)
-	for _, l := range got.Locks {
-		labels = append(labels, *cmp.Or(l.Labels, new(api.Labels)))
-		names, tokens = append(names, l.Ref), append(tokens, l.Token)
-		if l.Slot != nil {
-			slots[l.Ref] = int(*l.Slot)
-		}
-		advice.SayPrevious(a.out, l.Ref, l.Grant)
-	}
-	variables := append(lockenv.Variables(got.RunID, got.Session, names, tokens),
-		a.env.LabelVariables(labels, ask.Where != nil)...)
-	if ask.Limit > 0 {
-		variables = append(variables, lockenv.SlotVariable(names, slots))
-	}
-	text := "unset " + lockenv.Session + "\n"
-	for _, v := range variables {
-		name, value, _ := strings.Cut(v, "=")
-		text += fmt.Sprintf("export %s=%s\n", name, render.ShellQuote(value))
-	}
-	_, err := io.WriteString(a.out.Stdout, text)
-	return err
-}
-
 func (a *app) lockRelease() *cli.Command {
 	return &cli.Command{
 		Name: "release", Usage: "give references back, or leave their queues; all of them or none", ArgsUsage: "[REF...]",
 		Description: `Without arguments lockctl releases the locks that "lockctl lock acquire --export" has put
 into the environment, with exactly these tokens. Exit code 1 says that one of them was
-lost before. The release records a success. In a clean-up after an error, add --failure.
+lost before.
+
+Only --success records a success, and --failure records a failure. A plain release of a job's lock
+records neither, so it suits a trap. If the job has --until-success or --keep-on-failure, it
+records a failure.
 
 After an acquire with --session and without --export, name that session or the token. Otherwise a
 second execution with the same run id could release the lock of the first.
 
 With --token and break permission, it also releases another user's kept or persistent hold.
 
-  lockctl lock release || echo "the lock was lost earlier"
+  lockctl lock release --success || echo "the lock was lost earlier"
   lockctl lock release prod/db prod/api --run-id "$BUILD_ID"
   lockctl lock release prod/db --run-id "$BUILD_ID" --failure "the migration failed"`,
-		Flags:        []cli.Flag{runFlag(), sessionFlag(), tokenFlag(), failureFlag()},
+		Flags:        append([]cli.Flag{runFlag(), sessionFlag(), tokenFlag()}, outcomeFlags()...),
 		BashComplete: a.complete(completeNames(locks.Reference)),
 		Action: a.request(0, api.MaxRefs, func(ctx context.Context, r *request) error {
+			if err := checkOutcomeFlags(r.Context); err != nil {
+				return err
+			}
 			run, err := a.holdingRun(r.Context)
 			if err != nil {
 				return err
@@ -170,21 +155,41 @@ With --token and break permission, it also releases another user's kept or persi
 // session (rule 29).
 func (a *app) releaseAsScript(ctx context.Context, r *request, ask api.LockRelease) (*api.LockReleased, error) {
 	ask.Session = a.sessionOf(r.Context, ask.RunID)
-	ask.Failed = outcomeOf(r.Context)
 	release := advice.Release{Kind: locks.Reference, Run: ask.RunID, NamesSession: ask.Session != ""}
 	for _, give := range ask.Refs {
 		release.Names = append(release.Names, locks.Clean(give.Ref))
 	}
-	say := a.checkOutcome(ctx, r, release)
+	v, err := decide(ctx, r, release)
+	if err != nil {
+		return nil, err
+	}
+	if v.holdsNone && len(r.args) == 0 && wereReleased(ctx, r.cluster, ask.Refs) { // a trap follows --success
+		return &api.LockReleased{Result: api.Released, Refs: release.Names}, nil
+	}
+	ask.Failed, ask.Refs = v.outcome, slices.Clone(ask.Refs)
+	for i, give := range ask.Refs {
+		ask.Refs[i].Token = cmp.Or(give.Token, v.tokens[release.Names[i]])
+	}
 	got, err := r.cluster.LockRelease(ctx, ask)
 	if errors.Is(err, client.ErrSessionNotFound) { // the run may hold them elsewhere, or else the refusal says more
 		ask.Session = ""
 		got, err = r.cluster.LockRelease(ctx, ask)
 	}
 	if err == nil {
-		say(got.Kept)
+		a.sayVerdict(ctx, r, v, got.Kept)
 	}
 	return got, err
+}
+
+// wereReleased reports whether the history shows that their own run has released all of these holds.
+func wereReleased(ctx context.Context, cluster *client.Client, gives []api.LockGive) bool {
+	for _, give := range gives {
+		e, found := locks.Reference.Ending(ctx, cluster, give.Ref, give.Token)
+		if !found || e.End != api.WasReleased || e.By != nil {
+			return false
+		}
+	}
+	return true
 }
 
 // exportedLocks reads the variables that "lock acquire --export" has set.

@@ -245,6 +245,6 @@ func backupInterrupted(s *scene) {
 	}
 	for range 2 {
 		s.lockctl(s.n2, 0, "", "snapshot", "save", s.backup)
-		s.lockctl(s.n2, 0, "", "snapshot", "inspect", s.backup)
+		newTool(s, s.c).run(0, "snapshot", "inspect", s.backup)
 	}
 }

@@ -28,13 +28,14 @@ const membersOfTheOtherCluster = `n1$ other() { refused 'works only on the clust
 	n1$ own lockctl member list --addr https://10.0.0.2:7410 && own lockctl member list --addr https://localhost:7410/
 	n1$ lockctl member list --addr https://10.0.0.1:7510,https://10.0.0.2:7410 2>&1 | grep 'no member at .*:7510'
 	n1$ LOCKD_SOCKET=/run/b/lockd.sock lockctl member list 2>&1 | grep 'only lockd reads LOCKD_SOCKET'
-	n1$ lockctl user refresh ci.lockd --credentials b.lockd 2>&1 | grep 'credentials has no effect'
-	n1$ own lockctl member list --addr '' --credentials '' --socket ''
+	n1$ refused 'credentials has no effect' lockctl user refresh ci.lockd --credentials b.lockd
+	n1$ for flag in addr credentials socket; do refused "$flag is empty" lockctl member list --$flag ''; done
 	n1$ sed 's/:7410/:7419/g' ci.lockd >moved.lockd && own lockctl member list --credentials moved.lockd
 	n1$ own env LOCKD_CREDENTIALS=ci.lockd lockctl member list
 	n1$ LOCKD_CREDENTIALS=b.lockd lockctl member list 2>said | grep n3 && grep 'ignores LOCKD_CREDENTIALS' said
 	n1$ sed 's/.*"token":"\([^"]*\)".*/\1/' ci.lockd >token && lockctl ca >ca.pem
-	n1$ LOCKD_ADDR=https://10.0.0.1:7410 LOCKD_TOKEN_FILE=token LOCKD_CACERT=ca.pem lockctl list --credentials b.lockd 2>&1 | grep 'override --credentials'`
+	n1$ variables='LOCKD_ADDR=https://10.0.0.1:7410 LOCKD_TOKEN_FILE=token LOCKD_CACERT=ca.pem'
+	n1$ refused 'override --credentials' env $variables lockctl list --credentials b.lockd`
 
 const restartsOfTheOtherNode = `n1$ refused 'has no data of a node' lockd restart --data-dir /var/lib/lokcd
 	n1$ refused 'has no data of a node' env LOCKD_DATA_DIR=/run/typo lockd restart
@@ -55,7 +56,8 @@ const restartsOfTheOtherNode = `n1$ refused 'has no data of a node' lockd restar
 
 const withoutALeader = `n2$ systemctl stop lockd
 	n3$ systemctl stop lockd
-	n1$ lockctl ca --credentials ci.lockd | grep CERTIFICATE`
+	n1$ lockctl ca --credentials ci.lockd | grep CERTIFICATE
+	n1$ lockctl member list --credentials moved.lockd | grep n3`
 
 const setUpOfTheOtherNode = `n1$ refused 'no effect before "init"' lockd --data-dir /run/c init
 	n1$ refused 'service, which has its data in /var/lib/lockd' env LOCKD_DATA_DIR=/run/c lockd init

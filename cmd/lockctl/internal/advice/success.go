@@ -38,15 +38,8 @@ func (r Release) Notes(ctx context.Context, cluster *client.Client) (notes []str
 	if err != nil {
 		return nil
 	}
-	names := r.Names
-	if r.Kind == locks.Reference {
-		names = locks.Distinct(names)
-	}
-	for _, h := range state.Holds {
-		kind, name := locks.Split(api.Name{Key: h.Key, Ref: h.Ref})
-		if kind != r.Kind || !slices.Contains(names, name) {
-			continue
-		}
+	for _, h := range r.Among(state.Holds) {
+		name := h.Key + h.Ref
 		switch because := r.obstacle(ctx, cluster, h); {
 		case because == "":
 		case r.IsFailure:
@@ -58,6 +51,42 @@ func (r Release) Notes(ctx context.Context, cluster *client.Client) (notes []str
 	return notes
 }
 
+// Among returns those of the run's holds that the release names.
+func (r Release) Among(holds []api.NamedHold) []api.NamedHold {
+	names := r.Names
+	if r.Kind == locks.Reference {
+		names = locks.Distinct(names)
+	}
+	return slices.DeleteFunc(slices.Clone(holds), func(h api.NamedHold) bool {
+		kind, name := locks.Split(api.Name{Key: h.Key, Ref: h.Ref})
+		return kind != r.Kind || !slices.Contains(names, name)
+	})
+}
+
+// PlainNotes is Notes for a release of holds that reports no outcome of its own. failure is what lockctl records for
+// it, or "".
+func (r Release) PlainNotes(ctx context.Context, cluster *client.Client, holds []api.NamedHold, failure string,
+) (notes []string) {
+	ctx, cancel := context.WithTimeout(ctx, MaxOutcomeCheck)
+	defer cancel()
+	const because = "the release has no --success"
+	for _, h := range holds {
+		name, isReader := render.Name(h.Key+h.Ref), h.Mode == api.Shared && h.Limit == 0
+		switch {
+		case failure != "":
+			notes = append(notes, "a failure is recorded for "+name+", because "+because)
+		case h.Kept, isReader, !expectsSuccess(ctx, cluster, h.Ref):
+		case h.Session == "":
+			notes = append(notes, NoSuccess(name, notAJob))
+		default:
+			notes = append(notes, NoSuccess(name, because))
+		}
+	}
+	return notes
+}
+
+const notAJob = "a lock without --ttl is not a job"
+
 // obstacle returns why the release of h does not count, or "". A persistent hold is only worth a note where a
 // success is expected, and a reader never.
 func (r Release) obstacle(ctx context.Context, cluster *client.Client, h api.NamedHold) string {
@@ -66,7 +95,7 @@ func (r Release) obstacle(ctx context.Context, cluster *client.Client, h api.Nam
 	case h.Kept, isReader, !isJob && !expectsSuccess(ctx, cluster, h.Ref):
 		return ""
 	case !isJob:
-		return "a lock without --ttl is not a job"
+		return notAJob
 	case h.Through != "" && hasKeptFailure(ctx, cluster, h.Ref):
 		return "this job ran with --through, and the earlier failure is still kept"
 	case !r.NamesSession && !r.IsFailure && isSharedSession(ctx, cluster, h.Session):

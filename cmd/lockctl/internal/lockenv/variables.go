@@ -29,6 +29,8 @@ const (
 	// OuterCluster says which cluster has the innermost lock. See Env.Cluster.
 	OuterCluster = "LOCKD_OUTER_CLUSTER"
 	Session      = "LOCKD_SESSION"
+	// Renewer has the pid of the process that renews Session for "lock acquire --export".
+	Renewer = "LOCKD_RENEWER"
 	// Label is followed by the key of a label. Those variables are of the innermost lock on resources.
 	Label = "LOCKD_LABEL_"
 	// PreviousFailure says how an earlier holder has failed, or that it expired or was broken. It is empty if not.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"sync"
 	"syscall"
 	"time"
 
@@ -28,6 +29,8 @@ type Keeper struct {
 	Env     lockenv.Env
 	Session string
 	Owner   *os.Process
+	// AfterOwner is called when Owner has ended, before the session is closed. It may be nil.
+	AfterOwner func()
 }
 
 // Keep renews the session until its owner has ended, and closes it then. first is the answer to a keepalive
@@ -38,7 +41,17 @@ func (k *Keeper) Keep(ctx context.Context, first *api.SessionKept, sent time.Tim
 	pause, timeout := min(joblease.RenewEvery(ttl), maxKeepalivePause), min(ttl/3, maxKeepalivePause)
 	look := time.NewTicker(min(pause/4, time.Second))
 	defer look.Stop()
-	var closed chan error // nil while the owner runs
+	ctx, cancel := context.WithCancel(ctx)
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	defer cancel()
+	// The keepalives continue during the close, or the session would expire while the disks are stalled.
+	closed := make(chan error, 1)
+	watcher.Go(func() {
+		if AwaitEnd(ctx, k.Owner) {
+			closed <- k.closeSession(ctx, ttl)
+		}
+	})
 	for {
 		select {
 		case <-ctx.Done():
@@ -49,11 +62,6 @@ func (k *Keeper) Keep(ctx context.Context, first *api.SessionKept, sent time.Tim
 			}
 			return err
 		case <-look.C:
-		}
-		if closed == nil && HasEnded(k.Owner) {
-			// The keepalives go on, or the session would expire while the disks stand still.
-			closed = make(chan error, 1)
-			go func() { closed <- k.closeSession(ctx, ttl) }()
 		}
 		now := time.Now()
 		if elapsed(sent, now) < pause {
@@ -68,7 +76,7 @@ func (k *Keeper) Keep(ctx context.Context, first *api.SessionKept, sent time.Tim
 				k.Out.Say("%v", advice.LostLock(k.Session))
 			}
 			sent, lost, isOverdue = now, lostNow, false
-		case closed != nil: // its outcome counts
+		case HasEnded(k.Owner): // the outcome of the close counts
 		case errors.Is(err, client.ErrSessionNotFound) && !isLate:
 			return k.ExplainEnd(ctx)
 		case errors.Is(err, client.ErrSessionNotFound):
@@ -110,13 +118,17 @@ func (k *Keeper) ExplainEnd(ctx context.Context) error {
 // closeSession closes the session. It repeats a command whose outcome is unknown, because a
 // session ends only once.
 func (k *Keeper) closeSession(ctx context.Context, ttl time.Duration) error {
+	if k.AfterOwner != nil {
+		k.AfterOwner()
+	}
 	ctx, cancel := patience.WithTimeout(ctx, max(ttl, DefaultTimeout), DefaultTimeout, max(ttl, maxReleaseTime))
 	defer cancel()
 	for {
 		closed, err := k.Cluster.SessionClose(ctx, k.Session)
 		switch {
 		case err == nil && closed.Released > 0:
-			k.Out.Say("%s", advice.NoSuccess("session "+k.Session, `the script exited without "lockctl lock release"`))
+			const because = `the script exited without "lockctl lock release --success"`
+			k.Out.Say("%s", advice.NoSuccess("session "+k.Session, because))
 			return nil
 		case err == nil, errors.Is(err, client.ErrSessionNotFound):
 			return nil
@@ -130,6 +142,22 @@ func (k *Keeper) closeSession(ctx context.Context, ttl time.Duration) error {
 // monotonic one stops while the machine is suspended, and the wall clock can be set back.
 func elapsed(from, to time.Time) time.Duration {
 	return max(to.Sub(from), to.Round(0).Sub(from.Round(0)))
+}
+
+// AwaitEnd waits until p has ended. It returns false if ctx is done first.
+func AwaitEnd(ctx context.Context, p *os.Process) bool {
+	for ctx.Err() == nil {
+		if HasEnded(p) {
+			return true
+		}
+		err := p.WithHandle(func(pidfd uintptr) { // HasEnded reads the result
+			_, _ = unix.Poll([]unix.PollFd{{Fd: int32(pidfd), Events: unix.POLLIN}}, int(ownerCheck.Milliseconds()))
+		})
+		if err != nil {
+			time.Sleep(ownerCheck)
+		}
+	}
+	return false
 }
 
 // HasEnded does not take another process with the same pid for p, where the system has
