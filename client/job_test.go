@@ -12,7 +12,7 @@ import (
 	"lockd/test/testenv"
 )
 
-// jobOutage is what docs/GUARANTEES.md promises that a default job survives.
+// jobOutage is what docs/GUARANTEES.md promises that a job with a TTL of 15 s survives.
 const jobOutage = 8 * time.Second
 
 // connectionsOfAJob returns how many connections a job makes because of an outage that begins after offset. No request

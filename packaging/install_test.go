@@ -195,7 +195,7 @@ func upgradeAtOnce(t *testing.T, all []*machine) {
 			}
 		})
 	}
-	background(all[0], "LOCKD_CREDENTIALS=/ci.lockd lockctl run prod/db -- bash -c 'touch /held; "+eventually("[ $(lockctl status -o json | grep -o 99.0.0 | wc -l) = 4 ]")+"'")
+	background(all[0], "LOCKD_CREDENTIALS=/ci.lockd lockctl run --ttl 15s prod/db -- bash -c 'touch /held; "+eventually("[ $(lockctl status -o json | grep -o 99.0.0 | wc -l) = 4 ]")+"'")
 	all[0].run(eventually("test -e /held"))
 	for _, m := range all {
 		background(m, "cd /dist/new; "+m.install)

@@ -53,7 +53,7 @@ func acquireFlags() []acquireFlag {
 			Usage: "hold it as run `ID`, which must be different in each execution of your script"}},
 		{inKey | inLock, &cli.StringFlag{Name: "session",
 			Usage: "hold it as long as session `ID` lives (\"lockctl session open\")"}},
-		{inRun, &cli.DurationFlag{Name: "ttl", Value: joblease.DefaultTTL,
+		{inRun, &cli.DurationFlag{Name: "ttl", Value: joblease.RunTTL,
 			Usage: "let the cluster give the lock away `DURATION` after it last heard from lockctl"}},
 		{inLock, &cli.DurationFlag{Name: "ttl", DefaultText: "2m with --export",
 			Usage: "open a session for it, which ends `DURATION` after the last keepalive"}},

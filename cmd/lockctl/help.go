@@ -10,9 +10,9 @@ import (
 // usage opens the help. The script cluster_everyday in test/lockctl runs each of its examples.
 const usage = `lockctl COMMAND [flags] [arguments]
 
-lockctl run --ttl 2m prod/shop -- ./deploy                 # deploy, one job at a time
+lockctl run prod/shop -- ./deploy                          # deploy, one job at a time
 lockctl run --limit 3 builds -- ./build                    # run at most three at a time
-lockctl run --ttl 2m -n -E 0 --min-hold 5m job -- ./report # run a cron job on one machine only
+lockctl run -n -E 0 --min-hold 5m job -- ./report          # run a cron job on one machine only
 lockctl hold lab/pixel --for 2h --reason debugging         # reserve a device
 lockctl release lab/pixel                                  # give it back
 lockctl freeze prod --until "Mon 08:00" --reason weekend   # stop new jobs on prod and below

@@ -263,7 +263,7 @@ func TestTheHelpBeginsWithEverydayTasksAndEndsWithExitCodes(t *testing.T) {
 	var help strings.Builder
 	testApp(&help).run(t.Context(), []string{"lockctl", "--help"})
 	wantInOrder(t, help.String(),
-		"lockctl run --ttl 2m prod/shop", "\nCOMMANDS:\n", "\nGLOBAL OPTIONS:\n", "LOCKD_ADDR names", "Exit codes:")
+		"lockctl run prod/shop", "\nCOMMANDS:\n", "\nGLOBAL OPTIONS:\n", "LOCKD_ADDR names", "Exit codes:")
 }
 
 func TestAWrongFlagPointsToTheHelpOfItsCommand(t *testing.T) {

@@ -83,18 +83,18 @@ docker exec, systemd-run or ssh. For work on another machine, use "lockctl ssh".
 If a REF looks like a program, or like the rest of a --reason without quotes, lockctl refuses
 the line, and prints the one that you probably meant.
 
-CMD survives an outage of 8s with the default --ttl, and one of 90s with --ttl 2m. The lock of a
-dead machine stays for the whole --ttl. If CMD ends during an outage, lockctl tries to release
-the lock while the lease lasts, for at most 5m. A signal or --timeout ends that.
+CMD survives an outage of 90s with the default --ttl. The lock of a dead machine stays for the
+whole --ttl. If CMD ends during an outage, lockctl tries to release the lock while the lease
+lasts, for at most 5m. A signal or --timeout ends that.
 
 Ctrl-Z stops CMD and lockctl, which then does not renew its lease. That counts like an outage, so
 give an interactive program a --ttl of twice as long as you may be away.
 
-  lockctl run --ttl 2m prod/db -- ./migrate.sh
-  lockctl run --ttl 2m -n --reason nightly jobs/backup -- backup --full || exit
-  lockctl run --ttl 2m -n -E 0 --min-hold 12h --until-success jobs/backup -- sh -c 'dump >db.new && mv db.new db.sql'
-  lockctl run --ttl 2m --keep-on-failure 4h prod/db -- ./migrate.sh
-  lockctl run --ttl 2m --through prod --reason INC-7 prod/shop -- ./hotfix.sh
+  lockctl run prod/db -- ./migrate.sh
+  lockctl run -n --reason nightly jobs/backup -- backup --full || exit
+  lockctl run -n -E 0 --min-hold 12h --until-success jobs/backup -- sh -c 'dump >db.new && mv db.new db.sql'
+  lockctl run --keep-on-failure 4h prod/db -- ./migrate.sh
+  lockctl run --through prod --reason INC-7 prod/shop -- ./hotfix.sh
   lockctl run --limit 3 build-slots -- make all
   adb start-server  # outside the lock, because all jobs share it
   lockctl run --any 1 --where os=android lab -- sh -c 'adb -s "$LOCKD_LABEL_SERIAL" reboot'`
@@ -120,7 +120,7 @@ func (a *app) runCommand() *cli.Command {
 			&cli.BoolFlag{Name: "with-parent",
 				Usage: "stop CMD when the process that started lockctl exits, such as the shell of a CI job, or sshd"},
 			&cli.StringFlag{Name: "on-lost", Value: "stop", Usage: "`WHAT` happens to CMD when the lock is lost: stop or continue"},
-			waitAllFlag(), signalFlag(), killAfterFlag("3.75s, a quarter of --ttl; at most 5s"), killModeFlag(),
+			waitAllFlag(), signalFlag(), killAfterFlag("3.75s; with --ttl a quarter of that, at most 5s"), killModeFlag(),
 			&cli.StringFlag{Name: "status-file", Usage: "write what happens to `FILE`, as JSON"},
 			&cli.BoolFlag{Name: "verbose", Usage: "say on stderr when the lock is granted and when CMD ends"},
 		),
@@ -167,8 +167,12 @@ func (a *app) runOptions(c *cli.Context) (*run.Options, error) {
 		KeepOnFailure: c.Duration("keep-on-failure"), KeepOn: parseExitCodes(c.String("keep-on")),
 		Where: whereOf(c), IsHotfix: c.IsSet("through"), IsLatest: c.Bool("latest"), HasOwnTimeout: c.IsSet("timeout"),
 	}
+	killAfter := joblease.RunKillAfter
+	if c.IsSet("ttl") {
+		killAfter = joblease.DefaultKillAfter(o.TTL)
+	}
 	var err error
-	if o.Policy, err = policyOf(c, joblease.DefaultKillAfter(o.TTL)); err != nil {
+	if o.Policy, err = policyOf(c, killAfter); err != nil {
 		return nil, err
 	}
 	if o.RunID == "" {

@@ -17,7 +17,7 @@ import (
 	"lockd/cmd/lockctl/internal/supervise"
 )
 
-const sshExample = `lockctl run --ttl 2m prod/shop -- lockctl ssh web1 'cd app && ./deploy.sh'`
+const sshExample = `lockctl run prod/shop -- lockctl ssh web1 'cd app && ./deploy.sh'`
 
 func (a *app) sshCommand() *cli.Command {
 	return &cli.Command{
@@ -35,7 +35,7 @@ of outer runs, except --shared ones. Outside a lock it runs nothing.
 The flags below are for the fence on HOST, and go before ssh's arguments.
 
   ` + sshExample + `
-  lockctl run --ttl 2m prod/shop -- rsync -a -e 'lockctl ssh' build/ web1:app/
+  lockctl run prod/shop -- rsync -a -e 'lockctl ssh' build/ web1:app/
   lockctl ssh --dir /var/lib/lockd-fence -p 2222 ci@web1 ./deploy.sh  # in a script under a lock`,
 		Flags: []cli.Flag{ // the one-letter flags belong to ssh
 			&cli.StringFlag{Name: "dir", DefaultText: "~/.local/state/lockd/fence", Usage: "keep the tokens in `DIR`"},

@@ -5,8 +5,14 @@ import (
 	"time"
 )
 
-// DefaultTTL is the default of lockctl's --ttl.
-const DefaultTTL = 15 * time.Second
+const (
+	// RunTTL is the default --ttl of "lockctl run".
+	RunTTL = 2 * time.Minute
+	// RunKillAfter is its default --kill-after without --ttl.
+	RunKillAfter = 3750 * time.Millisecond
+	// DefaultTTL is the default --ttl of "lockctl session open".
+	DefaultTTL = 15 * time.Second
+)
 
 const (
 	// minKillMargin is how long before the end of the lease KILL is sent, at least.
@@ -16,7 +22,10 @@ const (
 )
 
 // RenewEvery returns the time between two keepalives. An outage may begin just before one is due.
-func RenewEvery(ttl time.Duration) time.Duration { return min(ttl/3, max(time.Second, ttl/15)) }
+// Without a working stream, only a keepalive reports a break, so the time is at most a second up to RunTTL.
+func RenewEvery(ttl time.Duration) time.Duration {
+	return min(ttl/3, max(time.Second, ttl/(RunTTL/time.Second)))
+}
 
 // KillMargin returns how long before the end of the lease KILL is sent.
 func KillMargin(ttl time.Duration) time.Duration { return max(minKillMargin, ttl/20) }

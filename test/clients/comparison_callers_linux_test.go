@@ -70,7 +70,8 @@ type jobCallers struct {
 func (c *jobCallers) start(number int, ref string, wait time.Duration) {
 	x := *c.x
 	x.command = slices.Concat(x.command, []string{
-		"run", ref, "--shared", "--wait", wait.String(), "--", "sh", "-c", "echo held && read -r line && echo finished",
+		"run", ref, "--ttl", "15s", "--shared", "--wait", wait.String(),
+		"--", "sh", "-c", "echo held && read -r line && echo finished",
 	})
 	d := x.start(job{})
 	c.jobs[lockName(number, ref)] = d

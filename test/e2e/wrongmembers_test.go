@@ -133,7 +133,7 @@ func restartNeededNode(s *scene) {
 }
 
 func restartAllAtOnce(s *scene) {
-	job := start(s, newTool(s, s.c).command("run", "job", "--", "sh", "-c", "echo held; cat"))
+	job := start(s, newTool(s, s.c).command("run", "--ttl", "15s", "job", "--", "sh", "-c", "echo held; cat"))
 	job.awaitLine(s)
 	var restarts []*holding
 	for _, n := range s.c.Nodes {

@@ -32,7 +32,7 @@ func startCrowd(b *testing.B, c *real.Cluster, size int) *crowd {
 	b.Cleanup(all.stop)
 	user := c.AddUser("ci", "lock jobs")
 	for i := range size {
-		cmd := exec.Command(binaries.Lockctl(), "run", "--credentials", user, "--addr", c.URLs(),
+		cmd := exec.Command(binaries.Lockctl(), "run", "--ttl", "15s", "--credentials", user, "--addr", c.URLs(),
 			fmt.Sprint("jobs/", i), "--", "sh", "-c", "echo; exec sleep 3600")
 		output, err := cmd.StdoutPipe()
 		if err != nil {

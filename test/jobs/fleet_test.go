@@ -129,7 +129,7 @@ func TestAFleetKeepsItsLocksAndPlaces(t *testing.T) {
 // testFleet lets the leader fail, and then restarts one node after the other.
 func testFleet(t *testing.T, fail func(*real.Node)) {
 	f := newFleet(t, "export GOMEMLIMIT="+*fleetMemory)
-	guards, jobs := f.hold(*fleetSize, 0), f.startSleepers(t, 3, real.ByLength("", "--ttl 30s"))
+	guards, jobs := f.hold(*fleetSize, 0), f.startSleepers(t, 3, real.ByLength("--ttl 15s", "--ttl 30s"))
 	var waiting sync.WaitGroup
 	t.Cleanup(waiting.Wait)
 	waiters := f.clients[1 : 1+*fleetWaiters]
@@ -179,7 +179,7 @@ func testFleet(t *testing.T, fail func(*real.Node)) {
 func TestBeyondTheLimitNewcomersWaitAndHoldersKeepTheirLocks(t *testing.T) {
 	files := real.ByLength(400, 96)
 	f := newFleet(t, fmt.Sprint("ulimit -n ", files))
-	guards, jobs := f.hold(files/6, 0), f.startSleepers(t, 3, real.ByLength("", "--ttl 30s"))
+	guards, jobs := f.hold(files/6, 0), f.startSleepers(t, 3, real.ByLength("--ttl 15s", "--ttl 30s"))
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var newcomers sync.WaitGroup

@@ -51,7 +51,7 @@ func TestJobsReconnectWithFewHandshakes(t *testing.T) {
 		}
 		t.Run(name, func(t *testing.T) {
 			s := newTLSSite(t)
-			jobs := s.startSleepers(t, real.ByLength(50, 5), real.ByLength("", "--ttl 30s"))
+			jobs := s.startSleepers(t, real.ByLength(50, 5), real.ByLength("--ttl 15s", "--ttl 30s"))
 			real.Pause(t.Context(), time.Second)
 			for _, j := range jobs {
 				j.newConnections()

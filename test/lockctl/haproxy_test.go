@@ -154,7 +154,7 @@ func (b *balancer) checkStream() {
 
 // hold has lockctl hold ref until finish is called. Its output goes to the file REF.log.
 func (b *balancer) hold(ref string) (finish func() error) {
-	cmd := exec.Command(binaries.Lockctl(), "run", "--addr", b.url, "--cacert", "balancer-ca.pem",
+	cmd := exec.Command(binaries.Lockctl(), "run", "--ttl", "15s", "--addr", b.url, "--cacert", "balancer-ca.pem",
 		"--token-file", "token", ref, "--", "sh", "-c", "echo holding; cat")
 	input, err := cmd.StdinPipe()
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"lockd/test/real"
 )
 
-// A job is a lockctl run with its defaults. Its command runs until input is closed.
+// A job is a lockctl run with a TTL of 15 s. Its command runs until input is closed.
 type job struct {
 	name   string
 	cmd    *exec.Cmd
@@ -49,8 +49,8 @@ func (r *trial) startJob(name string) *job {
 		r.Fatal(err)
 	}
 	defer log.Close()
-	j.cmd = exec.Command(binaries.Lockctl(), "--addr", r.cluster.URLs(), "run", name, "--", "sh", "-c",
-		"echo holding; cat")
+	j.cmd = exec.Command(binaries.Lockctl(), "--addr", r.cluster.URLs(), "run", "--ttl", "15s", name,
+		"--", "sh", "-c", "echo holding; cat")
 	j.cmd.Stdout, j.cmd.Stderr = log, log
 	if j.input, err = j.cmd.StdinPipe(); err != nil {
 		r.Fatal(err)

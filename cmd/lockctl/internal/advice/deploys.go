@@ -20,7 +20,7 @@ func outdatedBuild(p *api.Problem) string {
 	return fmt.Sprintf("build %d is older than build %d, which has already locked %s\n"+
 		"To roll back, keep later builds from undoing it:\n"+
 		"  lockctl freeze %[4]s --reason WHY\n"+
-		"  lockctl run --ttl 2m --through %[4]s --reason WHY %[4]s -- CMD\n"+
+		"  lockctl run --through %[4]s --reason WHY %[4]s -- CMD\n"+
 		"  lockctl unfreeze %[4]s  # only when the fixed build is waiting\n"+
 		"If the counter has restarted: lockctl lock reset-build-number %[4]s",
 		p.BuildNumber, p.SupersededByBuild, render.Name(p.Ref), render.PasteableRef(p.Ref))
