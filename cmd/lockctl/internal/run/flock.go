@@ -15,6 +15,7 @@ import (
 
 	"lockd/api"
 	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/supervise"
 )
 
 // lockFile takes the lock of --flock, and returns nil without one. It comes before the
@@ -76,7 +77,7 @@ func (x *execution) waitForFile(ctx context.Context, file *os.File) error {
 func lockerOf(file *os.File) string {
 	const unknown = "another program on this machine"
 	var f unix.Stat_t
-	if unix.Fstat(int(file.Fd()), &f) != nil {
+	if !supervise.HasProc() || unix.Fstat(int(file.Fd()), &f) != nil {
 		return unknown
 	}
 	id := fmt.Sprintf(" %02x:%02x:%d ", unix.Major(uint64(f.Dev)), unix.Minor(uint64(f.Dev)), f.Ino)

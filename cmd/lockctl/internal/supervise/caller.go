@@ -85,7 +85,7 @@ func LeadsToSSH(stdout *os.File) bool {
 	}
 	own, ownErr := stdout.Stat()
 	first, firstErr := os.Stat(fmt.Sprintf("/proc/%d/fd/1", leader))
-	return ownErr == nil && firstErr == nil && os.SameFile(own, first)
+	return HasProc() && ownErr == nil && firstErr == nil && os.SameFile(own, first)
 }
 
 // hasHungUp reports whether the other end of a pipe, a socket or a terminal is closed. file may be nil.

@@ -33,7 +33,7 @@ type hiddenProcesses struct {
 // newHiddenProcesses returns nil if /proc hides nothing.
 func newHiddenProcesses(command int) *hiddenProcesses {
 	mounts, _ := os.ReadFile("/proc/self/mounts")
-	if !bytes.Contains(mounts, []byte("hidepid=")) {
+	if !HasProc() || !bytes.Contains(mounts, []byte("hidepid=")) {
 		return nil
 	}
 	h := &hiddenProcesses{candidates: make(map[int]bool), lastPID: command, command: command}

@@ -225,7 +225,7 @@ func TestStartDoesNothingAfterASignal(t *testing.T) {
 func TestParentsAreListedBeforeTheirChildren(t *testing.T) {
 	p, _ := start(t, shellConfig(t, `sh -c 'sh -c "sleep 600 & sleep 600 & echo ready; wait"; true'; true`))
 	all := newTree(0, 0).list()
-	if !hasProc() {
+	if !HasProc() {
 		t.Skip("this system does not list processes: run the test on Linux, with /proc mounted")
 	}
 	seen := map[int]bool{os.Getpid(): true}

@@ -104,7 +104,7 @@ func (s *supervisor) receiveLaunch() bool {
 func (s *supervisor) start() error {
 	s.terminal, _ = os.Open("/dev/tty")
 	attributes := commandAttributes()
-	attributes.Setpgid = s.terminal == nil && !hasProc() // nothing else would find all its processes
+	attributes.Setpgid = s.terminal == nil && !HasProc() // nothing else would find all its processes
 	publishEnvironment(s.Env)
 	pid, err := syscall.ForkExec(s.Path, s.Args, &syscall.ProcAttr{Env: s.Env, Files: []uintptr{0, 1, 2}, Sys: attributes})
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -57,10 +58,12 @@ func publishEnvironment(env []string) {
 	}
 }
 
-func hasProc() bool {
-	_, found := lookUp(os.Getpid())
-	return found
-}
+// HasProc reports whether /proc shows the pids that this process uses. After "unshare --pid" without --mount-proc,
+// it shows those of the parent namespace, and NSpid has a pid for each of the two.
+var HasProc = sync.OnceValue(func() bool {
+	self, _ := os.Readlink("/proc/self")
+	return self == strconv.Itoa(os.Getpid()) && !strings.Contains(statusField("self", "NSpid"), "\t")
+})
 
 // allProcesses returns the processes that /proc shows, by pid.
 func allProcesses() map[int]process {
@@ -81,6 +84,9 @@ func allProcesses() map[int]process {
 // and os.ReadFile would take four times as long.
 func lookUp(pid int) (p process, found bool) {
 	p.pid = pid
+	if !HasProc() {
+		return p, false
+	}
 	file, err := unix.Open("/proc/"+strconv.Itoa(pid)+"/stat", unix.O_RDONLY|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return p, false
@@ -109,7 +115,14 @@ func lookUp(pid int) (p process, found bool) {
 
 // statusOf returns a field of /proc/PID/status, or "" if that cannot be read.
 func statusOf(pid int, field string) string {
-	status, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/status")
+	if !HasProc() {
+		return ""
+	}
+	return statusField(strconv.Itoa(pid), field)
+}
+
+func statusField(directory, field string) string {
+	status, _ := os.ReadFile("/proc/" + directory + "/status")
 	_, rest, _ := strings.Cut(string(status), "\n"+field+":\t")
 	value, _, _ := strings.Cut(rest, "\n")
 	return value

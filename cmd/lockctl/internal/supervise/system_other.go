@@ -34,7 +34,8 @@ func setName(string) {}
 
 func publishEnvironment([]string) {}
 
-func hasProc() bool { return false }
+// HasProc reports whether /proc shows the pids that this process uses.
+func HasProc() bool { return false }
 
 // allProcesses returns the processes that ps shows, by pid. It leaves zombies out, because this process
 // cannot reap them.
