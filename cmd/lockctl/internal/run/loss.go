@@ -66,8 +66,34 @@ func (x *execution) whyLost(cause error) (because, remedy string) {
 	case x.warnings.isRefusedSince(time.Now().Add(-x.TTL)):
 		return "the cluster refused to renew it within --ttl " + ttlText(x.TTL), ""
 	}
-	return fmt.Sprintf("the cluster did not respond for %v", (x.TTL - x.margin()).Round(100*time.Millisecond)),
-		advice.ProxyHint(x.cluster.Addrs()) + fmt.Sprintf(remedy, "outage")
+	silence := (x.TTL - x.margin()).Round(100 * time.Millisecond)
+	if x.usesOnlySocket() {
+		return fmt.Sprintf("%s did not renew it for %v", x.peer(), silence), x.routeHint()
+	}
+	return fmt.Sprintf("the cluster did not respond for %v", silence), x.routeHint() + fmt.Sprintf(remedy, "outage")
+}
+
+// usesOnlySocket reports whether the job depends on one node. Over a Unix socket, it learns no other.
+func (x *execution) usesOnlySocket() bool {
+	addrs := x.cluster.Addrs()
+	return len(addrs) == 1 && strings.HasPrefix(addrs[0], "unix:")
+}
+
+// peer names what the job talks to, for a message about its silence.
+func (x *execution) peer() string {
+	if x.usesOnlySocket() {
+		return "the node at " + x.cluster.Addrs()[0]
+	}
+	return "the cluster"
+}
+
+// routeHint names, on a new line, what may have failed although the cluster works. It may be empty.
+func (x *execution) routeHint() string {
+	if x.usesOnlySocket() {
+		return "\nThis job uses only this node, which may be down or cut off while the cluster works. " +
+			"To let it use all nodes, give it credentials (lockctl user add) in LOCKD_CREDENTIALS"
+	}
+	return advice.ProxyHint(x.cluster.Addrs())
 }
 
 // whyTaken asks the cluster who has taken the lock away. Do not call it while CMD has yet to be stopped.

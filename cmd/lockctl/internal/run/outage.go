@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"lockd/client"
-	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/render"
 	"lockd/internal/joblease"
 )
@@ -49,8 +48,8 @@ func (x *execution) persist(ctx context.Context, release func(context.Context) e
 	case <-usual.Done():
 	}
 	if left := min(x.guard.Lease(), time.Until(end)); ctx.Err() == nil && left > 0 {
-		x.Out.Say("the cluster does not respond, so lockctl keeps trying to release the lock, for up to %v",
-			(left + time.Second - 1).Truncate(time.Second))
+		x.Out.Say("%s does not respond, so lockctl keeps trying to release the lock, for up to %v",
+			x.peer(), (left + time.Second - 1).Truncate(time.Second))
 		x.mustExpire = true
 	}
 	defer context.AfterFunc(ctx, stop)()
@@ -68,10 +67,10 @@ func (x *execution) sayUnreleased(err error, hasSucceeded bool) {
 		text = "the lock could not be released within --ttl " + ttlText(x.TTL) +
 			", because this process was paused or got no processor time"
 	case errors.Is(err, client.ErrLeaseExpired):
-		text = "the lock could not be released, because the cluster did not respond within --ttl " + ttlText(x.TTL) +
-			advice.ProxyHint(x.cluster.Addrs())
+		text = "the lock could not be released, because " + x.peer() + " did not respond within --ttl " +
+			ttlText(x.TTL) + x.routeHint()
 	case isCutShort(err):
-		text += "the cluster has not responded" + advice.ProxyHint(x.cluster.Addrs())
+		text += x.peer() + " has not responded" + x.routeHint()
 	default:
 		text += render.ErrorText(err)
 	}

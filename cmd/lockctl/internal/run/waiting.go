@@ -129,7 +129,7 @@ func (x *execution) notice(ctx context.Context) (text, situation string) {
 	names := render.Name(render.Wanted(x.Names, x.AnyOf, ", "))
 	own, err := x.cluster.RunGet(ctx, x.RunID, client.Most(render.MaxShown))
 	if err != nil {
-		return fmt.Sprintf("waiting for %s: the cluster does not answer at the moment", names), "no answer"
+		return fmt.Sprintf("waiting for %s: %s does not answer at the moment", names, x.peer()), "no answer"
 	}
 	r := locks.RequestOf(own, isOfThisProcess)
 	if r == nil {
