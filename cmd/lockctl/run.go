@@ -36,8 +36,10 @@ var runFlagGroups = []cmdline.FlagGroup{
 }
 
 const runDescription = `lockctl waits for the lock, runs CMD and releases the lock when CMD ends, even if CMD left
-a daemon running. After a failure it names what still runs, and --wait-all keeps the lock until
-all of that has exited. It locks several references together or none of them. CMD finds
+a daemon running. If CMD fails, lockctl first stops what it has left, except for daemons under
+setsid or nohup. --wait-all instead keeps the lock until everything has exited.
+
+lockctl locks several references together or none of them. CMD finds
 LOCKD_REF, LOCKD_RUN_ID and LOCKD_FENCE (the token) in its environment. With several
 references, each has a line of its own, sorted by name. Pass the token to the resource
 that the lock protects. With --limit or --key, LOCKD_SLOT has a number from 0 that no other
@@ -71,10 +73,8 @@ lock, the next run waits until they have ended, for 10s at most.
 Signals to lockctl reach CMD and what it has started, once. With --kill-mode mixed they reach
 CMD alone, which suits a program that stops its own workers. After TERM, Ctrl-C or a hang-up,
 or if a signal kills CMD, lockctl stops CMD's remaining processes before it releases the
-lock. That can take up to --kill-after. Without --wait-all, it does the same after exit code 143,
-but only if a process remains in CMD's process group. A daemon has left that group, and so has a
-worker under "timeout" or "set -m": use --wait-all for such workers. If the lock is lost, the
-default --kill-after applies unless --ttl is more than twice your value.
+lock. That can take up to --kill-after. If the lock is lost, the default --kill-after applies
+unless --ttl is more than twice your value.
 
 lockctl cannot stop processes of another user: for a job that needs root, run "sudo lockctl
 run", not "lockctl run REF -- sudo". Nor can it stop what a service does for CMD, as with

@@ -34,7 +34,8 @@ func (s *supervisor) drops(seen sighting) bool {
 func (s *supervisor) deliver(seen sighting) {
 	s.noteMeaning(seen)
 	// An outer run, or a person, may ask for the stop that is under way.
-	isRepeat := s.state == stopping && (seen.signal == syscall.SIGTERM || seen.signal == s.Policy.StopSignal)
+	isStopping := s.state == stopping || s.state == clearing
+	isRepeat := isStopping && (seen.signal == syscall.SIGTERM || seen.signal == s.Policy.StopSignal)
 	all := s.targets()
 	commandGroup := s.commandGroup(all)
 	var refused []process

@@ -21,11 +21,15 @@ func LostVariable(name string) string {
 
 var variablesAbove = sync.OnceValue(func() (all []string) {
 	for p, found := lookUp(os.Getppid()); found; p, found = lookUp(p.parent) {
-		environment, _ := os.ReadFile(environmentOf(p)) // only root can read that of another user
-		all = append(all, strings.Split(string(environment), "\x00")...)
+		all = append(all, p.environment()...)
 	}
 	return all
 })
+
+func (p process) environment() []string {
+	text, _ := os.ReadFile(environmentOf(p)) // only root can read that of another user
+	return strings.Split(string(text), "\x00")
+}
 
 // environmentFile names the file in which a supervisor keeps its command's environment.
 const environmentFile = "lockd-environment"

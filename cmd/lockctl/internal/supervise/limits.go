@@ -21,6 +21,10 @@ const (
 	broadcastDelay = 100 * time.Millisecond
 	// groupDelay is how far apart the witness and this program may report a signal to the process group.
 	groupDelay = time.Second
+	// settleTime is how long a busy process may take to become a daemon after the command has failed.
+	settleTime = time.Second
+	// drainTime is how long the reader of a pipe may take to exit after the workers of a failed command.
+	drainTime = 3 * time.Second
 	// callerInterval is how often a Caller is checked.
 	callerInterval = 200 * time.Millisecond
 	// killTimeout is how long processes may take to end after SIGKILL, such as one in

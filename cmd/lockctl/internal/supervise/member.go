@@ -17,12 +17,15 @@ type process struct {
 	pid, parent, group int
 	name               string
 	isPaused, isZombie bool
+	// isBusy says that it computes, or waits for a processor or a disk.
+	isBusy bool
 }
 
 // setState takes a state as ps(1) prints it.
 func (p *process) setState(state string) {
 	p.isPaused = strings.HasPrefix(state, "T")
 	p.isZombie = strings.HasPrefix(state, "Z")
+	p.isBusy = strings.HasPrefix(state, "R") || strings.HasPrefix(state, "D")
 }
 
 func (p process) isSupervisor() bool { return p.name == supervisorName || p.name == supervisorProgram }
@@ -47,6 +50,9 @@ func (p process) forward(s syscall.Signal) error {
 
 // handles reports whether p is known to have a handler for s.
 func (p process) handles(s syscall.Signal) bool { return p.hasInMask("SigCgt", s) }
+
+// ignores reports whether p is known to ignore s.
+func (p process) ignores(s syscall.Signal) bool { return p.hasInMask("SigIgn", s) }
 
 // hasPending reports whether s is known to be queued for p.
 func (p process) hasPending(s syscall.Signal) bool { return p.hasInMask("ShdPnd", s) }

@@ -72,6 +72,8 @@ const (
 	reportDetached
 	// reportStopping names the processes that a cancelled command has left.
 	reportStopping
+	// reportClearing names the workers that a failed command has left.
+	reportClearing
 	// reportKilled names the processes that got SIGKILL.
 	reportKilled
 	// reportSurvivors names processes that SIGKILL does not stop.

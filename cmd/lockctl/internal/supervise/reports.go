@@ -38,6 +38,8 @@ func (p *Process) handle(r report) {
 		}
 	case reportStopping:
 		say("%s was cancelled; stopping its remaining processes: %s", program, r.Processes)
+	case reportClearing:
+		say("%s exited with %d; stopping its remaining processes: %s", program, code, r.Processes)
 	case reportDetached:
 		p.rest = r.Processes
 		close(p.done)

@@ -8,6 +8,7 @@ const (
 	running  state = "running"
 	deciding state = "deciding"
 	waiting  state = "waiting"
+	clearing state = "clearing"
 	detached state = "detached"
 	stopping state = "stopping"
 	killing  state = "killing"
@@ -19,6 +20,7 @@ type event string
 const (
 	commandExited event = "CMD has exited"
 	jobCancelled  event = "the job is cancelled"
+	commandFailed event = "CMD has failed"
 	restMayStay   event = "the rest may stay"
 	restIsWork    event = "the rest is work"
 	stopOrdered   event = "a stop is ordered"
@@ -29,10 +31,16 @@ const (
 // transitions has the next state for each event and state. In all other cases the state stays.
 var transitions = map[event]map[state]state{
 	commandExited: {running: deciding},
-	jobCancelled:  {deciding: stopping, waiting: stopping},
-	restMayStay:   {deciding: detached},
+	jobCancelled:  {deciding: stopping, waiting: stopping, clearing: stopping},
+	commandFailed: {deciding: clearing},
+	restMayStay:   {deciding: detached, clearing: detached},
 	restIsWork:    {deciding: waiting},
-	stopOrdered:   {running: stopping, deciding: stopping, waiting: stopping, detached: stopping},
-	timeIsUp:      {running: killing, deciding: killing, waiting: killing, detached: killing, stopping: killing},
-	nothingLeft:   {deciding: finished, waiting: finished, detached: finished, stopping: finished, killing: finished},
+	stopOrdered:   {running: stopping, deciding: stopping, waiting: stopping, clearing: stopping, detached: stopping},
+	timeIsUp: {
+		running: killing, deciding: killing, waiting: killing, clearing: killing, detached: killing, stopping: killing,
+	},
+	nothingLeft: {
+		deciding: finished, waiting: finished, clearing: finished, detached: finished, stopping: finished,
+		killing: finished,
+	},
 }

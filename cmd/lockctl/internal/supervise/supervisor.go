@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"os/signal"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // never is a time, in terms of uptime, that does not come.
@@ -23,12 +26,18 @@ type supervisor struct {
 	// terminal is the caller's controlling terminal, or nil. callerGroup is its process group.
 	terminal    *os.File
 	callerGroup int
+	// callerSession is the session in which the command starts.
+	callerSession int
+	// inheritsNohup says that the command starts with HUP ignored, so that this does not mark a daemon.
+	inheritsNohup bool
 
 	tree    *tree
 	relay   *relay
 	asked   stopRequests
 	history signalHistory
 	killer  killer
+	// workerStop is for the state clearing.
+	workerStop workerStop
 
 	// state changes only in handle.
 	state   state
@@ -46,7 +55,9 @@ type supervisor struct {
 }
 
 func newSupervisor(parent link) *supervisor {
+	session, _ := unix.Getsid(0) // this process exists
 	return &supervisor{
+		callerSession: session, inheritsNohup: signal.Ignored(syscall.SIGHUP),
 		parent: parent, orders: make(chan order), statuses: make(chan childStatus, maxQueuedStatuses),
 		callerGroup: syscall.Getpgrp(), relay: newRelay(), asked: make(stopRequests), state: running,
 		history: signalHistory{interrupted: make(stopRequests)},
@@ -90,6 +101,8 @@ func (s *supervisor) handle(e event) {
 		s.relay.awaitStragglers()
 	case waiting:
 		s.report(reportWaiting, describe(s.tree.list()))
+	case clearing:
+		s.workerStop.settleUntil = uptime() + settleTime
 	case detached:
 		s.dismissWitness()
 		s.report(reportDetached, describe(s.tree.list()))
@@ -190,6 +203,9 @@ func (s *supervisor) act() {
 		s.handle(s.verdict())
 	}
 	switch s.state {
+	case clearing:
+		drainClosedPipes()
+		s.clearWorkers()
 	case stopping:
 		drainClosedPipes()
 		s.askToStop()
@@ -255,7 +271,7 @@ func (s *supervisor) pause() time.Duration {
 		return pause
 	case killing:
 		return min(pause, s.killer.pause())
-	case stopping:
+	case clearing, stopping:
 		pause = min(pause, maxPause)
 	}
 	return max(minPause, min(pause, timeUntil(s.Deadline), timeUntil(s.killAt)))

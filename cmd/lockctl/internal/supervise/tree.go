@@ -12,7 +12,7 @@ import (
 type tree struct {
 	// command is the command's pid, or 0 once it has exited.
 	command int
-	// first is the pid that the command had. A group that it has created for itself, as timeout(1) does, has that id.
+	// first is the pid that the command had. A session that it has created for itself has that id.
 	first int
 	// group is the command's process group if it has one of its own, and else 0.
 	group int

@@ -3,8 +3,6 @@ package supervise
 import (
 	"slices"
 	"syscall"
-
-	"lockd/cmd/lockctl/internal/exit"
 )
 
 // signalHistory is what the signals so far mean for the processes that the command will leave.
@@ -55,24 +53,16 @@ func (s *supervisor) noteInterrupted() {
 // verdict says what the processes are that the command has left.
 func (s *supervisor) verdict() event {
 	code := s.outcome.ExitCode()
-	stepGotTERM := code == exit.Signal+int(syscall.SIGTERM) // a shell passes that code on
 	failedAfterSignal := s.history.gotSurvivable && code != 0
 	switch {
 	case s.history.gotTermination, s.outcome.Status.Signaled(), failedAfterSignal, s.leftInterruptedWork():
 		return jobCancelled
 	case s.Policy.WaitAll:
 		return restIsWork
-	case stepGotTERM && s.leftWorker(): // 143 alone may come from "kill $!; wait $!"
-		return jobCancelled
+	case code != 0:
+		return commandFailed
 	}
 	return restMayStay
-}
-
-// leftWorker reports whether the command has left a process in its own process group. A daemon leaves that group.
-func (s *supervisor) leftWorker() bool {
-	all := s.tree.list()
-	inherited := s.commandGroup(all)
-	return slices.ContainsFunc(all, func(p process) bool { return p.group == inherited || p.group == s.tree.first })
 }
 
 // leftInterruptedWork reports whether a process that was running at an INT or QUIT has outlived the command.
