@@ -60,7 +60,8 @@ with the same --run-id succeeds, a person releases it, or it expires.
 
 CMD succeeds if it exits with 0 and was not cancelled. With --until-success, only a success
 blocks the name for --min-hold, so CMD must be safe to repeat. With -E 0, a job that is skipped
-prints nothing, unless stderr is a terminal.
+because another run is doing it or has done it prints nothing, unless stderr is a terminal.
+Behind a freeze, a hold or a failure, lockctl prints the refusal and exits with 75.
 
 If the cluster cannot be reached, or a node has no room for another session, lockctl exits with
 69 and does not start CMD. "lockctl --help" lists all exit codes.
@@ -113,8 +114,7 @@ func (a *app) runCommand() *cli.Command {
 			&cli.BoolFlag{Name: "inside", Usage: "run CMD under the lock of an outer \"lockctl run\", if that has what CMD needs"},
 			&cli.BoolFlag{Name: "nonblock", Aliases: []string{"n"}, Usage: "do not wait if the lock is occupied"},
 			&cli.IntFlag{Name: "conflict-exit-code", Aliases: []string{"E"}, Value: exit.Occupied,
-				Usage: "exit with `N` if the lock is occupied, or --latest gives up; " +
-					"a job that is refused as outdated, or taken out of the queue, never exits with 0"},
+				Usage: "exit with `N` if another run is doing the job or has done it; any other refusal exits with 75"},
 			&cli.DurationFlag{Name: "max-hold", DefaultText: "as long as CMD runs",
 				Usage: "stop CMD after `DURATION`, and exit with 124"},
 			&cli.BoolFlag{Name: "with-parent",
@@ -165,7 +165,7 @@ func (a *app) runOptions(c *cli.Context) (*run.Options, error) {
 		ContinueWhenLost: c.String("on-lost") == "continue",
 		StatusFile:       c.String("status-file"), Verbose: c.Bool("verbose"),
 		KeepOnFailure: c.Duration("keep-on-failure"), KeepOn: parseExitCodes(c.String("keep-on")),
-		Where: whereOf(c), IsHotfix: c.IsSet("through"), IsLatest: c.Bool("latest"), HasOwnTimeout: c.IsSet("timeout"),
+		Where: whereOf(c), IsHotfix: c.IsSet("through"), HasOwnTimeout: c.IsSet("timeout"),
 	}
 	killAfter := joblease.RunKillAfter
 	if c.IsSet("ttl") {
@@ -227,6 +227,8 @@ func checkRunFlags(c *cli.Context, o *run.Options) error {
 		return exit.Usagef("--min-hold applies only to exclusive locks: leave out --shared")
 	case c.Bool("latest") && !o.WaitForever && o.Wait == 0:
 		return exit.Usagef("--latest is for a run that waits: leave out --nonblock, or give --wait a time")
+	case c.Bool("latest") && o.ExitCodeIfOccupied == exit.OK:
+		return exit.Usagef("a job that gives up for a newer one has not succeeded: with --latest, leave out -E 0")
 	case o.ExitCodeIfOccupied < 0 || o.ExitCodeIfOccupied > 255:
 		return exit.Usagef("-E %d: an exit code is 0 to 255", o.ExitCodeIfOccupied)
 	case !o.ContinueWhenLost && c.String("on-lost") != "stop":

@@ -47,7 +47,7 @@ func TestLockctlAppliesItsExitCodeOnlyToTheUsersWait(t *testing.T) {
 	x := newTrial(t, nil, false)
 	x.shortenWaits(gate.MaxLongWait)
 	x.occupy(name)
-	for flags, want := range map[string]int{"-E 0": 75, "-E 3 -w 3d": 3, "-E 3 -w 2s": 3} {
+	for flags, want := range map[string]int{"-E 3": 75, "-E 3 -w 3d": 3, "-E 3 -w 2s": 3} {
 		cmd := exec.Command(binaries.Lockctl(), strings.Fields("run --latest "+flags+" "+name+" -- true")...)
 		cmd.Env = append(os.Environ(), x.env...)
 		out, _ := cmd.CombinedOutput()

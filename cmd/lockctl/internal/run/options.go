@@ -41,8 +41,6 @@ type Options struct {
 	Where []string
 	// IsHotfix says that ClientOptions contain --through.
 	IsHotfix bool
-	// IsLatest says that ClientOptions contain --latest.
-	IsLatest bool
 	// KeepOnFailure is also among ClientOptions. KeepOn is empty if every failure counts for it.
 	KeepOnFailure time.Duration
 	KeepOn        []int

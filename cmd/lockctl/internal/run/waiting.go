@@ -42,7 +42,7 @@ func (x *execution) acquire(ctx context.Context) (*client.Guard, error) {
 	switch {
 	case ok && exit.OfRefusal(refused.Problem.Code) == exit.Occupied:
 		text := advice.RefusalText(advice.Occupied(ctx, x.cluster, err))
-		return nil, x.notGranted(&refused.Problem, text)
+		return nil, x.notGranted(ctx, &refused.Problem, text)
 	case errors.Is(err, client.ErrInvalidRequest) && ok:
 		return nil, exit.Usagef("%s", advice.RefusalText(err))
 	case ok && exit.Code(ctx, err) == exit.Refused: // 1 could be CMD's exit code
@@ -58,33 +58,6 @@ func (x *execution) acquire(ctx context.Context) (*client.Guard, error) {
 			fmt.Errorf("%s did not run, because its place in the queue was lost: %s%s", x.Command[0], because, remedy))
 	}
 	return guard, err
-}
-
-// notGranted returns the error for a refusal that exits with 75, unless -E applies to it.
-func (x *execution) notGranted(p *api.Problem, text string) error {
-	looksSuccessful := x.ExitCodeIfOccupied == exit.OK
-	// No other job does this work if a person has removed or released it, or if the build counter has restarted.
-	isStopped := p.Removed || p.Withdrawn || p.BuildNumber != 0 || p.SupersededBy == x.RunID
-	switch {
-	case isStopped && looksSuccessful:
-		return exit.With(exit.Occupied, errors.New(text))
-	case x.hasReachedClusterLimit(p):
-		return exit.With(exit.Occupied, fmt.Errorf("%s\n%s did not run: it has waited as long as the cluster allows, "+
-			"which is 366 days", text, x.Command[0]))
-	case p.Code == api.CodeSuperseded && looksSuccessful:
-		x.Out.Say("warning: %s did not run, but -E 0 makes this job look successful. "+
-			"The newer job may still fail or be cancelled, so do not use -E 0 with --latest", x.Command[0])
-	case x.IsLatest && looksSuccessful:
-		x.Out.Say("warning: %s did not run, but -E 0 makes this job look successful. "+
-			"It may also have replaced an older job, so do not use -E 0 with --latest", x.Command[0])
-	}
-	return exit.With(x.ExitCodeIfOccupied, errors.New(text))
-}
-
-// hasReachedClusterLimit reports whether a request has timed out although the user has set no --wait.
-func (x *execution) hasReachedClusterLimit(p *api.Problem) bool {
-	hasTimedOut := p.Code == api.CodeOccupied && p.WaitedMS != nil && !p.Withdrawn
-	return hasTimedOut && x.WaitForever
 }
 
 // reachCluster waits for a leader, and returns the run in which this one is nested.
