@@ -25,20 +25,24 @@ type Lock struct {
 	Slot *int `json:"slot,omitzero"`
 	// IsReader says that the lock is shared, without a limit.
 	IsReader bool `json:"reader,omitzero"`
+	// Holder is zero for an exported lock.
+	Holder holder `json:"holder,omitzero"`
 }
 
-// LocksVariable returns LOCKD_OUTER_LOCKS as NAME=VALUE, with inner added.
+// LocksVariable returns LOCKD_OUTER_LOCKS as NAME=VALUE, with inner added as locks of this process.
 func (env Env) LocksVariable(inner ...Lock) string {
 	lines := env.inherited(OuterLocks, "")
 	for _, l := range inner {
+		l.Holder = thisProcess()
 		line, _ := json.Marshal(l) // it has only plain fields
 		lines = append(lines, string(line))
 	}
 	return OuterLocks + "=" + strings.Join(lines, "\n")
 }
 
-// EnclosingLocks returns the locks around this process, each name once. It calls connect only for exported locks, which
-// a script may have released since. If such a lock was lost, the error has the code exit.Lost.
+// EnclosingLocks returns the locks around this process, each name once. It calls connect only for locks that may have
+// been released: exported ones, and those whose lockctl has exited. If an exported lock was lost,
+// the error has the code exit.Lost.
 func (env Env) EnclosingLocks(ctx context.Context, connect func() (*client.Client, error)) ([]Lock, error) {
 	var all []Lock
 	for _, line := range env.inherited(OuterLocks, "") {
@@ -61,10 +65,10 @@ func (env Env) EnclosingLocks(ctx context.Context, connect func() (*client.Clien
 		all = append(all, held...)
 	}
 	if run := env.Get(Run); run != "" && !hasRun(run) {
-		return lastOfEachName(all), nil // LOCKD_REF has been released
+		return lastOfEachName(withoutReleased(ctx, all, connect)), nil // LOCKD_REF has been released
 	}
 	innermost, err := env.innermostLocks(all)
-	return lastOfEachName(append(all, innermost...)), err
+	return lastOfEachName(withoutReleased(ctx, append(all, innermost...), connect)), err
 }
 
 // exportedLocks returns the locks of the environment that run still holds.
