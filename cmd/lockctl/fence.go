@@ -141,8 +141,8 @@ func (a *app) fenceOf(c *cli.Context, name string) (*fence.Fence, error) {
 	}
 	f := &fence.Fence{Dir: cmp.Or(c.String("dir"), a.env.Get("LOCKD_FENCE_DIR")), Name: name, Out: a.out}
 	if strings.HasPrefix(f.Dir, "~") || strings.HasPrefix(f.Dir, "$") {
-		a.out.Say("warning: lockctl expands neither ~ nor variables, so each working directory has its own %s, "+
-			"and its own tokens. Give an absolute path", f.Dir)
+		return nil, exit.Usagef("lockctl fence: lockctl expands neither ~ nor variables, so each working directory "+
+			"would have its own %s, and its own tokens. Give an absolute path", f.Dir)
 	}
 	if c.IsSet("wait") {
 		f.WaitUntil = time.Now().Add(c.Duration("wait"))

@@ -81,7 +81,7 @@ const ownNameOnDebian = `n4$ echo '127.0.1.1 box' >>/etc/hosts && make install &
 	n4$ echo 'advertise: https://10.0.0.4:7419' >>/etc/lockd/lockd.yaml && lockd restart
 	n4$ lockd check-config | grep 'Warning: the node advertises 10.0.0.4:7419, but listens on :7410'
 	n4? lockctl check | grep 'warning: n1 advertises 10.0.0.4:7419, where nothing listens'
-	n4$ lockctl fence --dir '~/fence' x 1 -- true 2>&1 | grep 'warning: .* expands neither'`
+	n4$ { lockctl fence --dir '~/fence' x 1 -- true 2>&1 || true; } | grep 'expands neither'`
 
 func TestOperationsDoWhatWasNamedOrRefuse(t *testing.T) {
 	inMemoryAndParallel(t)
