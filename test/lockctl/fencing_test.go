@@ -40,7 +40,7 @@ var pausedHolder = shellCheck(`
 	EOF
 	pause() { kill -STOP $1; echo $1; for child in $(pgrep -P $1); do pause $child; done; }
 	mkfifo resume
-	lockctl run $ref -- sh late.sh $write 50 >log 2>&1 &
+	lockctl run --ttl 15s $ref -- sh late.sh $write 50 >log 2>&1 &
 	await 'test -s job'; paused=$(pause $!)
 	lockctl run $ref -- $write 51 >next.log 2>&1 || cat next.log
 	kill -CONT $(cat job); echo >resume; await 'test -s late.status'

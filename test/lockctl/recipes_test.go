@@ -29,7 +29,7 @@ var recipes = map[string]struct{ needs, check string }{
 	"terraform.md": {"tofu", `lockctl history infra/network -o json | grep -q '"user": "ci"' || echo no user`},
 	"reboot.md": {"curl", `
 		printf 'enable reboot-done.service\nreboot\n' | diff - ran
-		lockctl run -n -E 0 shop/reboot -- echo too early
+		lockctl run -n shop/reboot -- echo too early 2>/dev/null; test $? = 75
 		tail -2 reboot-done.sh | sh >/dev/null; lockctl run -n shop/reboot -- true`},
 	"leader.md": {"", `
 		unit 2>>log & unit 2>>log &
