@@ -37,6 +37,9 @@ type Ending struct {
 	By *BrokenBy `json:"by,omitzero"`
 	// Failure is absent unless the work under the hold has failed.
 	Failure string `json:"failure,omitzero"`
+	// Unfinished says that a released hold has claimed neither a success nor a failure (rule 29). It needs level 6,
+	// and is absent once only the long history has the ending.
+	Unfinished bool `json:"unfinished,omitzero"`
 }
 
 // BrokenBy is who broke a hold or promoted a request, and why.

@@ -2864,6 +2864,11 @@ components:
         client: {$ref: '#/components/schemas/ClientInfo'}
         by: {$ref: '#/components/schemas/BrokenBy'}
         failure: {$ref: '#/components/schemas/Failure'}
+        unfinished:
+          type: boolean
+          description: >-
+            A released hold has claimed neither a success nor a failure (rule 29). It needs level 6, and is absent once
+            only the long history has the ending.
     BrokenBy:
       type: object
       description: Who broke or lifted the hold, or promoted the request, and why. client is the client information sent with the break, or else the host that sent it

@@ -213,6 +213,8 @@ func TestEncodingsOfLevel6EqualTheGoldenFiles(t *testing.T) {
 	checkGolden(t, "level6_hold", encode(nil, hold, holdFields))
 	ending := &gate.Ending{Hold: &gate.Hold{Name: name}, End: gate.EndReleased, Overlooked: true}
 	checkGolden(t, "level6_ending", encode(nil, ending, endingFields))
+	ending = &gate.Ending{Hold: ending.Hold, End: gate.EndReleased, Unfinished: true}
+	checkGolden(t, "level6_ending_unfinished", encode(nil, ending, endingFields))
 }
 
 func TestEncodingsOfLevel4EqualTheGoldenFiles(t *testing.T) {

@@ -483,6 +483,7 @@ func endingFields(c *coder, x *gate.Ending) {
 	pointer(c, 5, &x.By, breakerFields)
 	text(c, 6, &x.Failure)
 	boolean(c, 7, &x.Overlooked)
+	boolean(c, 8, &x.Unfinished)
 }
 
 func breakerFields(c *coder, x *gate.Breaker) {

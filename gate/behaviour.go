@@ -110,4 +110,6 @@ const (
 	breaksWaitForHolder behaviour = 6
 	// Rule 34: every holder is told of a writer's bad ending until a writer has finished.
 	writersEndingsLast behaviour = 6
+	// Rule 29: an ending shows that its release has claimed neither a success nor a failure.
+	endingsShowUnfinished behaviour = 6
 )

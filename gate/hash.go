@@ -184,6 +184,9 @@ func hashEnding(e *Ending) uint64 {
 	if e.Overlooked {
 		h = h.word(34)
 	}
+	if e.Unfinished {
+		h = h.word(29)
+	}
 	return h.sum()
 }
 

@@ -35,6 +35,7 @@ func (m *model) remember(h gate.Hold, end gate.End, by *gate.Breaker, failure st
 	m.counters.Ending++
 	all := append(m.endings[h.Name], gate.Ending{
 		Hold: &h, End: end, Order: m.counters.Ending, EndedAt: m.now, By: by, Failure: failure,
+		Unfinished: end == gate.EndReleased && m.unfinished,
 	})
 	m.endings[h.Name] = all
 	switch {

@@ -205,6 +205,8 @@ type Ending struct {
 	Failure string
 	// Overlooked says that the next holder is still told of an earlier ending in place of this one (rule 34).
 	Overlooked bool
+	// Unfinished says that the hold was released, or ran out, without a verdict on its work (rule 29).
+	Unfinished bool
 }
 
 // Breaker is the operator who broke or lifted a hold, or removed or promoted a request, and the reason.

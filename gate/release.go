@@ -293,6 +293,7 @@ func (t *Table) endHold(h *Hold, how holdEnd) {
 	isLifted := how.by != nil && how.end == EndReleased
 	t.lossEvent(t.with(e, Details{Failure: how.failure, Lifted: isLifted}), how.loser)
 	ending := &Ending{Hold: h, End: how.end, By: how.by, Failure: how.failure}
+	ending.Unfinished = how.end == EndReleased && (isUnfinished || how.isTimedOut) && t.has(endingsShowUnfinished)
 	ending.Overlooked = t.isOverlooked(ending, isUnfinished || how.isTimedOut)
 	t.remember(ending, verdict)
 	t.track(h.Name, verdict, how.failure)

@@ -79,5 +79,5 @@ func (x *execution) isRunningOrDone(ctx context.Context, name string, h api.Hold
 		return true
 	}
 	ending, isKnown := x.Kind.LastEnding(ctx, x.cluster, name, h)
-	return isKnown && ending.Failure == "" && ending.By == nil
+	return isKnown && ending.Failure == "" && !ending.Unfinished && ending.By == nil
 }

@@ -129,7 +129,7 @@ func ending(e *gate.Ending) api.Ending {
 		Mode: api.Mode(e.Mode.String()), End: api.End(e.End.String()),
 		AcquiredAt: WallTime(e.At), EndedAt: WallTime(e.EndedAt), HeldMS: max(0, int64(e.EndedAt-e.At)),
 		Reason: e.Reason, Client: clientOrNil(Client(e.Client)), By: operator(e.By), Failure: e.Failure,
-		BuildNumber: e.BuildNumber,
+		BuildNumber: e.BuildNumber, Unfinished: e.Unfinished,
 	}
 }
 
