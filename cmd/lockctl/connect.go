@@ -67,8 +67,8 @@ func (a *app) namedCluster(c *cli.Context) (named lockenv.Cluster, err error) {
 	switch {
 	case c.IsSet("addr") || c.IsSet("credentials") || c.IsSet("socket"):
 		named = a.env.OwnCluster()
-	case c.Bool("exported"):
-		named, err = a.env.LockedCluster()
+	case c.NArg() == 0 && slices.Contains(exportReaders, c.Command.HelpName):
+		named, err = a.env.ClusterOfExport()
 	default:
 		named, err = a.env.Cluster()
 	}
@@ -82,6 +82,9 @@ func (a *app) namedCluster(c *cli.Context) (named lockenv.Cluster, err error) {
 	}
 	return named, err
 }
+
+// exportReaders are the commands that act on the exported lock if they get no arguments.
+var exportReaders = []string{"lockctl lock release", "lockctl keepalive"}
 
 // clusterToInherit returns the cluster that the commands under a lock must use.
 func (a *app) clusterToInherit(c *cli.Context) (lockenv.Cluster, error) {

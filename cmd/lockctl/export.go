@@ -44,23 +44,24 @@ func isRenewed(c *cli.Context) bool {
 	return c.Bool("export") && !c.Bool("persistent") && !c.IsSet("session")
 }
 
-// prepareExport returns LOCKD_OUTER_CLUSTER for printExports. It refuses a lease that the shell could not renew.
+// prepareExport returns LOCKD_EXPORTED_CLUSTER for printExports. It refuses a lease that the shell could not renew.
 func (a *app) prepareExport(c *cli.Context) (variable string, err error) {
 	cluster, err := a.clusterToInherit(c)
 	if err != nil {
 		return "", err
 	}
-	if variable, err = a.env.ExportedCluster(cluster); err != nil || !isRenewed(c) {
+	if variable, err = a.env.ExportVariable(cluster); err != nil || !isRenewed(c) {
 		return variable, err
 	}
-	if _, err := lockenv.Env(a.env.With([]string{variable})).LockedCluster(); err != nil {
+	if _, err := lockenv.Env(a.env.With([]string{variable})).ClusterOfExport(); err != nil {
 		return "", exit.Usagef("--export cannot renew the lease with credentials that are given as text: " +
 			"name a file, or export LOCKD_CREDENTIALS")
 	}
 	return variable, nil
 }
 
-// printExports prints shell commands that set the variables of the locks, and start their renewer.
+// printExports prints shell commands that set the variables of the locks, and start their renewer. Each ends
+// with a semicolon, because an eval without quotes joins the lines.
 func (a *app) printExports(c *cli.Context, got *api.LockAcquired, ask *api.LockAcquire, cluster string) error {
 	var names []string
 	var tokens []uint64
@@ -79,10 +80,10 @@ func (a *app) printExports(c *cli.Context, got *api.LockAcquired, ask *api.LockA
 	if ask.Limit > 0 {
 		variables = append(variables, lockenv.SlotVariable(names, slots))
 	}
-	text := "unset " + lockenv.Session + "\n"
+	text := "unset " + lockenv.Session + ";\n"
 	for _, v := range append(variables, cluster) {
 		name, value, _ := strings.Cut(v, "=")
-		text += fmt.Sprintf("export %s=%s\n", name, render.ShellQuote(value))
+		text += fmt.Sprintf("export %s=%s;\n", name, render.ShellQuote(value))
 	}
 	renewal, err := a.renewalCommands(c, got.Session)
 	if err != nil {
@@ -98,14 +99,14 @@ func (a *app) renewalCommands(c *cli.Context, session string) (string, error) {
 		return "", nil
 	}
 	if session == "" || !isRenewed(c) {
-		return "unset " + lockenv.Renewer + "\n", nil
+		return "unset " + lockenv.Renewer + ";\n", nil
 	}
 	program, err := os.Executable()
 	if err != nil {
 		return "", fmt.Errorf("find lockctl: %w", err)
 	}
 	// The first line finds the pid of the shell that evaluates it. In a subshell, $$ is that of the main shell.
-	const commands = `export %[1]s="$(exec /bin/sh -c 'echo $PPID')"
+	const commands = `export %[1]s="$(exec /bin/sh -c 'echo $PPID')";
 %[1]s=$(%[2]s keepalive --exported --pid "$%[1]s")
 `
 	return fmt.Sprintf(commands, lockenv.Renewer, render.ShellQuote(program)), nil

@@ -28,12 +28,12 @@ func (a *app) keyAcquire() *cli.Command {
 		Flags:        flagsOf(inKey, ""),
 		BashComplete: a.complete(completeNames(locks.Key)),
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
+			if err := checkAcquire(r.Context, r.args); err != nil {
+				return fmt.Errorf("%s: %w", r.Command.HelpName, err)
+			}
 			run := r.String("run-id")
 			if run == "" {
 				return needsRun(r.Context)
-			}
-			if err := checkAcquire(r.Context, r.args); err != nil {
-				return fmt.Errorf("%s: %w", r.Command.HelpName, err)
 			}
 			defer a.hintKinds(ctx, r, locks.Key)()
 			if _, err := a.avoidOuterLocks(ctx, r, run, locks.Key); err != nil {

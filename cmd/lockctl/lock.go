@@ -29,9 +29,9 @@ func (a *app) lockAcquire() *cli.Command {
 With --export lockctl prints commands for a shell to evaluate. They renew the lease while that
 shell lives, and release the locks when it exits or is killed. With --session or --persistent,
 they do neither. They set LOCKD_REF, LOCKD_RUN_ID, LOCKD_SESSION and LOCKD_FENCE (the token),
-which "lockctl lock release" reads, and LOCKD_SLOT and LOCKD_LABEL_* as for "lockctl run". Later
-commands of lockctl use the same cluster. Without --run-id the shell becomes a run of its own. If
-the lock is not granted, the evaluated command fails with lockctl's exit code.
+which "lockctl lock release" reads, and LOCKD_SLOT and LOCKD_LABEL_* as for "lockctl run".
+Without --run-id the shell becomes a run of its own. If the lock is not granted, the
+evaluated command fails with lockctl's exit code.
 
 With --any N lockctl locks N of the references, and prints only those.
 
@@ -47,14 +47,14 @@ With --any N lockctl locks N of the references, and prints only those.
 
 func (a *app) acquireLocks(ctx context.Context, r *request) error {
 	ask := lockRequest(r.Context, r.args)
+	if err := checkAcquire(r.Context, r.args); err != nil {
+		return fmt.Errorf("%s: %w", r.Command.HelpName, err)
+	}
 	if ask.RunID == "" && !r.Bool("export") {
 		return needsRun(r.Context)
 	}
 	if ask.RunID == "" {
 		ask.RunID = newRun()
-	}
-	if err := checkAcquire(r.Context, r.args); err != nil {
-		return fmt.Errorf("%s: %w", r.Command.HelpName, err)
 	}
 	var cluster string
 	var err error

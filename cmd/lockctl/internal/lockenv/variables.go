@@ -26,8 +26,10 @@ const (
 	OuterTokens = "LOCKD_OUTER_FENCES"
 	// OuterLocks has a Lock for each name of each "lockctl run" and "lockctl fence" around a command.
 	OuterLocks = "LOCKD_OUTER_LOCKS"
-	// OuterCluster says which cluster has the innermost lock. See Env.Cluster.
+	// OuterCluster says which cluster has the lock of the innermost "lockctl run". See Env.Cluster.
 	OuterCluster = "LOCKD_OUTER_CLUSTER"
+	// ExportedCluster says which cluster has the lock that the shell has exported last.
+	ExportedCluster = "LOCKD_EXPORTED_CLUSTER"
 	Session      = "LOCKD_SESSION"
 	// Renewer has the pid of the process that renews Session for "lock acquire --export".
 	Renewer = "LOCKD_RENEWER"
