@@ -78,7 +78,7 @@ func (g *Guard) Succeed(ctx context.Context) error {
 }
 
 // Fail is Release for work that has failed with cause. The history of the lock and its next holder get
-// the text of cause, so it must contain no secret. A lock with KeepOnFailure is kept. With a nil cause, Fail
+// the type of cause, or the text of WithFailureText. A lock with KeepOnFailure is kept. With a nil cause, Fail
 // is Succeed.
 //
 // If cause is context.Canceled, or ctx was cancelled, the failure does not count among a resource's failures in a
@@ -96,13 +96,13 @@ func (g *Guard) Fail(ctx context.Context, cause error) error {
 func failureOf(ctx context.Context, cause error) (failed api.Failed) {
 	defer func() {
 		if panicked := recover(); panicked != nil {
-			failed.Failure = failureText(fmt.Errorf("%T: %v", cause, cause)) // fmt catches the same panic
+			failed.Failure = oneLine(fmt.Sprintf("%T", cause))
 		}
 	}()
 	failed.Unfinished = errors.Is(ctx.Err(), context.Canceled)
 	failed.NoKeep = errors.As(cause, new(notKept))
 	failed.Unfinished = failed.Unfinished || errors.Is(cause, context.Canceled)
-	failed.Failure = failureText(cause)
+	failed.Failure = oneLine(describe(cause))
 	return failed
 }
 
@@ -125,13 +125,44 @@ type notKept struct{ error }
 
 func (e notKept) Unwrap() error { return e.error }
 
+// WithFailureText gives a cause the text that the history of the lock and its next holder get. Without it, they get
+// only the type of the cause, because its message may contain a secret. A nil cause stays nil.
+func WithFailureText(cause error, text string) error {
+	if cause == nil {
+		return nil
+	}
+	return described{cause, text}
+}
+
+type described struct {
+	error
+	text string
+}
+
+func (e described) Unwrap() error { return e.error }
+
+// describe returns the text of WithFailureText, or else the first type in the chain of cause that says something.
+func describe(cause error) string {
+	if d, ok := errors.AsType[described](cause); ok {
+		return d.text
+	}
+	for ; cause != nil; cause = errors.Unwrap(cause) {
+		name := fmt.Sprintf("%T", cause)
+		_, isMark := cause.(notKept)
+		if !isMark && !strings.HasPrefix(name, "*fmt.") && !strings.HasPrefix(name, "*errors.") {
+			return name
+		}
+	}
+	return "error"
+}
+
 // PreviousFailure returns why an earlier holder's work may be incomplete, or nil: that holder has failed or crashed,
 // or its lock was broken. Previous tells a crash and a break from a failure.
 func (g *Guard) PreviousFailure() *api.PreviousFailure { return g.state.previousFailure }
 
-// failureText returns a text that the cluster accepts.
-func failureText(cause error) string {
+// oneLine returns a text that the cluster accepts as a failure.
+func oneLine(failure string) string {
 	isBreak := func(r rune) bool { return unicode.IsControl(r) || r == ' ' }
-	text := strings.Join(strings.FieldsFunc(strings.ToValidUTF8(cause.Error(), "?"), isBreak), " ")
+	text := strings.Join(strings.FieldsFunc(strings.ToValidUTF8(failure, "?"), isBreak), " ")
 	return cmp.Or(strings.ToValidUTF8(text[:min(len(text), api.MaxFailureBytes)], ""), "failed")
 }

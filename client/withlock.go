@@ -8,11 +8,11 @@ import (
 )
 
 // errGoexit is the failure of a function that has neither returned nor panicked.
-var errGoexit = errors.New("the goroutine exited before the work was done")
+var errGoexit = WithFailureText(errors.New("runtime.Goexit"), "the goroutine exited before the work was done")
 
 // WithLock locks ref like Lock, calls work, and releases the lock with the outcome of work (rule 29). An error or a
-// panic is a failure. Its text reaches the history and the next holder, so it must contain no secret. Returning nil is
-// a success, unless the context of work is done by then. WithLock then releases the lock like Guard.Release.
+// panic is a failure, as for Guard.Fail. Returning nil is a success, unless the context of work is done by then.
+// WithLock then releases the lock like Guard.Release.
 //
 // That context is done when ctx is, when the lock is lost and when the client is closed; work must then return soon.
 // Close leaves the lock held until it has. Wait limits the wait for the lock without limiting the work.
@@ -70,7 +70,7 @@ func runBlock(ctx context.Context, guard *Guard, work func(context.Context, *Gua
 	defer func() {
 		panicked := recover()
 		if panicked != nil {
-			cause = fmt.Errorf("panic: %v", panicked)
+			cause = WithFailureText(errors.New("panic"), fmt.Sprintf("panic: %T", panicked))
 		}
 		switch {
 		case cause != nil:

@@ -60,7 +60,7 @@ func reportsOutcomes(x *trial) {
 		d.do(step{Do: "abandon"}).want("released")
 		x.wantRecord(false, 0)
 	}
-	d.do(step{Do: "fail", Options: untilSuccess}).want("thrown")
+	d.do(step{Do: "throw", Options: untilSuccess}).want("thrown")
 	d.do(step{Do: "work", End: "timeout", Options: untilSuccess}).want("ended")
 	x.wantRecord(false, 2)
 	d.do(step{Do: "work", End: "return", Options: untilSuccess}).want("ended")

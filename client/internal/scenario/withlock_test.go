@@ -44,7 +44,7 @@ func (b block) closeAndWork(result error) error {
 
 const keptUnclaimed = "succeeded false, failures 1, kept: released without a claim of success"
 
-var errWork = errors.New("disk full")
+var errWork = client.WithFailureText(errors.New("dump -pSECRET"), "disk full")
 
 // errNilPointer panics in Error and in Unwrap.
 var errNilPointer error = (*fs.PathError)(nil)
@@ -57,14 +57,14 @@ var blockOutcomes = map[string]struct {
 }{
 	"nil":   {func(block) error { return nil }, nil, nil, "succeeded true, failures 0"},
 	"error": {func(block) error { return errWork }, errWork, nil, "succeeded false, failures 1, kept: disk full"},
-	"panic": {func(block) error { panic(7) }, nil, 7, "succeeded false, failures 1, kept: panic: 7"},
+	"panic": {func(block) error { panic(7) }, nil, 7, "succeeded false, failures 1, kept: panic: int"},
 	"lost":  {block.loseLock, client.ErrLost, nil, "succeeded false, failures 0"},
 	"closed": {func(b block) error { return b.closeAndWork(nil) },
 		client.ErrClosed, nil, keptUnclaimed},
 	"closed with an error": {func(b block) error { return b.closeAndWork(errWork) }, errWork, nil,
 		"succeeded false, failures 0, kept: disk full"},
 	"nil pointer": {func(block) error { return errNilPointer }, errNilPointer, nil,
-		"succeeded false, failures 1, kept: *fs.PathError: <nil>"},
+		"succeeded false, failures 1, kept: *fs.PathError"},
 	"Goexit": {func(block) error { runtime.Goexit(); return nil }, nil, nil,
 		"succeeded false, failures 1, kept: the goroutine exited before the work was done"},
 	"cancelled":       {func(b block) error { b.cancel(); return nil }, nil, nil, keptUnclaimed},
@@ -72,7 +72,7 @@ var blockOutcomes = map[string]struct {
 	"claimed after a cancellation": {func(b block) error { b.cancel(); return b.guard.Succeed(b.t.Context()) },
 		nil, nil, "succeeded true, failures 0"},
 	"cancelled with an error": {func(b block) error { b.cancel(); return b.ctx.Err() }, context.Canceled, nil,
-		"succeeded false, failures 0, kept: context canceled"},
+		"succeeded false, failures 0, kept: error"},
 }
 
 func TestWithLockRecordsWhatItsFunctionDid(t *testing.T) { testOutcomes(t, "WithLock") }

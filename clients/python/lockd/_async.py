@@ -62,7 +62,10 @@ class AsyncLock(_BaseLock):
         await self._release(UNCLAIMED)
 
     async def fail(self, why: str | BaseException) -> None:
-        """Is `release` for work that has failed. An `async with` statement does this for an exception."""
+        """Is `release` for work that has failed. An `async with` statement does this for an exception.
+
+        The history of the lock and its next holder get a text as it is, and only the type of an exception.
+        """
         await self._release(why)
 
     async def abandon(self) -> None:

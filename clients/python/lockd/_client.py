@@ -53,7 +53,10 @@ class Lock(_BaseLock):
         self.__exit__(None, UNCLAIMED, None)
 
     def fail(self, why: str | BaseException) -> None:
-        """Is `release` for work that has failed. A `with` statement does this for an exception."""
+        """Is `release` for work that has failed. A `with` statement does this for an exception.
+
+        The history of the lock and its next holder get a text as it is, and only the type of an exception.
+        """
         self.__exit__(None, "" if why is None else why, None)
 
     def abandon(self) -> None:

@@ -178,21 +178,8 @@ def new_request(kind: str, names: tuple[str, ...], fields: dict[str, Any], wait:
                    "" if run_id in (None, "") else text("run_id", run_id), flag("latest", latest))
 
 
-def message_of(error: object) -> str:
-    """Returns str(error), or nothing if the program's __str__ is broken."""
-    try:
-        return str(error)
-    except Exception:
-        try:
-            str(error)
-        except Exception:
-            return ""
-        raise  # __str__ works, so the exception came from a signal handler
-
-
 def failure_of(error: object) -> str:
-    """Returns what the cluster is told of an exception or a text. It is never empty."""
-    words = [type(error).__name__] if isinstance(error, BaseException) else []
-    message = "" if error is None else message_of(error)[:MAX_FAILURE_BYTES]
-    words.append(" ".join("".join(c if c.isprintable() else " " for c in message).split()))
-    return ": ".join(filter(None, words)).encode()[:MAX_FAILURE_BYTES].decode(errors="ignore") or "failed"
+    """Returns what the cluster is told: a text, or the type of an exception, whose message may contain a secret."""
+    told = error if isinstance(error, str) else "" if error is None else type(error).__name__
+    line = " ".join("".join(c if c.isprintable() else " " for c in told[:MAX_FAILURE_BYTES]).split())
+    return line.encode()[:MAX_FAILURE_BYTES].decode(errors="ignore") or "failed"

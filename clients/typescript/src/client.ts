@@ -93,7 +93,7 @@ export class Client {
       result = await (work(lock) as T);
       await refuseUnfinishedWork(result);
     } catch (error) {
-      await lock.fail(error).catch(() => {}); // the error of the work says more than a loss
+      await lock.failBlock(error).catch(() => {}); // the error of the work says more than a loss
       throw error;
     }
     await lock.finishBlock();

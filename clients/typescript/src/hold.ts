@@ -6,7 +6,7 @@ import { Deadline } from "./deadline.js";
 import { LockdError, LockLost, Refused, Unavailable } from "./errors.js";
 import type { Json } from "./json.js";
 import { recall } from "./recall.js";
-import { failureText, sendRelease } from "./release.js";
+import { failureText, sendRelease, typeOf } from "./release.js";
 import { addClaim, canonical, narrowClaim, removeClaim, settleAbandonment, settleGrant } from "./runs.js";
 import type { Claim, ClaimTable } from "./runs.js";
 import { closeSession, type Session } from "./session.js";
@@ -147,8 +147,9 @@ export class Hold {
     throw new LockdError(`no success is recorded for ${this.names}, because the lock was already released`);
   }
 
-  fail(error: unknown): Promise<void> {
-    return this.endOrThrow(this.#outcomeOfError(error));
+  /** The cluster is told `text`, or else the type of the error. */
+  fail(error: unknown, text?: string): Promise<void> {
+    return this.endOrThrow(this.#outcomeOfError(error, text));
   }
 
   /** Releases the lock of a block that returned. A cancelled block may have stopped early, so it claims nothing. */
@@ -162,12 +163,12 @@ export class Hold {
     if (this.#loss) throw this.#loss;
   }
 
-  #outcomeOfError(error: unknown): Outcome {
+  #outcomeOfError(error: unknown, text?: string): Outcome {
     let isCancelled = this.#isCancelled;
     let failure = "failed";
     try {
       isCancelled ||= isAbort(error as Error);
-      failure = failureText(error);
+      failure = failureText(text ?? typeOf(error));
     } catch {
       // A getter of the error has thrown. The lock must still be released.
     }
@@ -180,7 +181,7 @@ export class Hold {
     if (!this.#loss) return stated ?? this.#unclaimed();
     const isUnclaimed = !stated || stated.kind === "success";
     if (this.#isOnlyClosed && isUnclaimed) return this.#unclaimed();
-    const ofLoss = this.#fields.keep_on_failure ? failureText(this.#loss) : undefined;
+    const ofLoss = this.#fields.keep_on_failure ? failureText(String(this.#loss)) : undefined;
     return { kind: "unfinished", failure: stated?.failure ?? ofLoss };
   }
 

@@ -86,10 +86,15 @@ export class Lock {
   }
 
   /**
-   * Is release for work that has failed. The history of the lock and its next holder get the text of the error,
-   * so it must contain no secret. A lock with keepOnFailureMs is kept.
+   * Is release for work that has failed. The history of the lock and its next holder get a string as it is,
+   * and only the type of an error. A lock with keepOnFailureMs is kept.
    */
-  fail(error: unknown): Promise<void> {
+  fail(why: unknown): Promise<void> {
+    return this.#hold.fail(why, typeof why === "string" ? why : undefined);
+  }
+
+  /** @internal Releases the lock of a block that threw. A thrown string is not meant for the history. */
+  failBlock(error: unknown): Promise<void> {
     return this.#hold.fail(error);
   }
 

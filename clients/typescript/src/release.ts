@@ -1,15 +1,18 @@
 // Tells the cluster how the work under a lock has turned out.
-import { inspect } from "node:util";
 import type { CallOptions, Cluster } from "./cluster.js";
 import { Refused } from "./errors.js";
 import type { Json } from "./json.js";
 
 const MAX_FAILURE_BYTES = 256;
 
+/** Returns the type of a thrown value. Its message may contain a secret, so the cluster is not told of that. */
+export function typeOf(error: unknown): string {
+  if (!(error instanceof Error)) return typeof error;
+  return error.name === "Error" ? error.constructor.name : error.name;
+}
+
 /** Returns a text that the cluster accepts as a failure. */
-export function failureText(error: unknown): string {
-  const text = typeof error === "string" ? error
-    : error instanceof Error ? `${error.name}: ${error.message}` : inspect(error);
+export function failureText(text: string): string {
   const bytes = new Uint8Array(MAX_FAILURE_BYTES);
   const { written } = new TextEncoder().encodeInto(text.replace(/[\p{Cc}\s]+/gu, " ").trim(), bytes);
   return new TextDecoder().decode(bytes.subarray(0, written)) || "failed";

@@ -290,7 +290,14 @@ func (c *console) do(ctx context.Context, s step) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		return "thrown", guard.Fail(ctx, errors.New("no space\n\tleft "+strings.Repeat("é", 300)))
+		return "thrown", guard.Fail(ctx, client.WithFailureText(errThrown, "no space\n\tleft "+strings.Repeat("é", 300)))
+	case "throw":
+		cause := fmt.Errorf("dump -pSECRET: %w", &os.PathError{Op: "open", Path: "SECRET", Err: errThrown})
+		err := own.WithLock(ctx, s.Names[0], func(context.Context, *client.Guard) error { return cause }, s.options()...)
+		if err != cause {
+			return "", err
+		}
+		return "thrown", nil
 	case "work":
 		return "ended", s.work(ctx, own)
 	case "close":

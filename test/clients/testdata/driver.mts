@@ -132,7 +132,12 @@ const steps = {
     return "released";
   },
   async fail(step: Step): Promise<string> {
-    const failure = new Error("no space\n\tleft " + "é".repeat(300));
+    const lock = await clientOf(step).lock(step.Names, values(step.Options));
+    await lock.fail("no space\n\tleft " + "é".repeat(300));
+    return "thrown";
+  },
+  async throw(step: Step): Promise<string> {
+    const failure = new RangeError("dump -pSECRET");
     return clientOf(step).withLock(step.Names, values(step.Options), () => Promise.reject(failure)).catch((error) => {
       if (error !== failure) throw error;
       return "thrown";

@@ -149,9 +149,13 @@ class Console:
         return "released"
 
     def fail(self, step: Step) -> str:
+        self.take(self.client(step), step, 0).fail("no space\n\tleft " + "é" * 300)
+        return "thrown"
+
+    def throw(self, step: Step) -> str:
         try:
             with self.take(self.client(step), step, 0):
-                raise OSError("no space\n\tleft " + "é" * 300)
+                raise OSError("dump -pSECRET")
         except OSError:
             return "thrown"
 

@@ -51,13 +51,14 @@ func (x *execution) keptCancellation(signal syscall.Signal) *failure {
 
 // cause returns the argument of Guard.Fail. f may be nil.
 func (f *failure) cause() error {
-	switch {
-	case f == nil:
+	if f == nil {
 		return nil
-	case f.counts:
-		return f
 	}
-	return client.WithoutKeeping(f)
+	cause := client.WithFailureText(f, f.Error())
+	if f.counts {
+		return cause
+	}
+	return client.WithoutKeeping(cause)
 }
 
 // previousFailure returns the value of LOCKD_PREVIOUS_FAILURE.

@@ -196,8 +196,12 @@ final class Driver {
         String name = texts(step.get("Names")).get(0);
         switch ((String) step.get("Do")) {
             case "fail":
+                clientOf(step).lock(name, options((Map<?, ?>) step.get("Options")).build())
+                        .fail("no space\n\tleft " + "é".repeat(300));
+                return "thrown";
+            case "throw":
                 return clientOf(step).withLock(name, options((Map<?, ?>) step.get("Options")).build(), lock -> {
-                    throw new Thrown("no space\n\tleft " + "é".repeat(300));
+                    throw new Thrown("dump -pSECRET");
                 });
             case "close":
                 clientOf(step).close();

@@ -107,7 +107,7 @@ async def test_a_lazy_result_is_a_failure() -> None:
                 with raises(TypeError, cause):
                     await call_locked(client, ref, function)
                 (failure,) = failures(ref)
-                assert failure and cause in failure, (ref, failure)
+                assert failure == "TypeError", (ref, failure)
 
 
 async def test_a_future_that_has_failed_is_a_failure() -> None:
@@ -118,7 +118,7 @@ async def test_a_future_that_has_failed_is_a_failure() -> None:
         for value, ref in zip([failed, [1, failed]], refs):
             assert await call_locked(client, ref, lambda value=value: value) is value
             (failure,) = failures(ref)
-            assert failure and "disk full" in failure, (ref, failure)
+            assert failure == "OSError", (ref, failure)
 
 
 async def test_an_ordinary_result_is_a_success() -> None:

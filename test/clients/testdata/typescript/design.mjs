@@ -216,7 +216,7 @@ const cases = {
     await (await client.lock(["a", "b"])).release();
     await (await client.lockKey("k", { minHoldMs: 60_000 })).abandon();
     await (await client.lock("c", { keepOnFailureMs: 60_000 })).fail("bad");
-    const unreadable = Object.defineProperty(new Error(), "message", { get: () => assert.fail("a broken getter") });
+    const unreadable = Object.defineProperty(new Error(), "name", { get: () => assert.fail("a broken getter") });
     await assert.rejects(client.withLock("d", {}, () => Promise.reject(unreadable)), (error) => error === unreadable);
     assert(!links.some(({ sent }) => sent.includes("DELETE")));
     assert.deepEqual(await sessions(), []);

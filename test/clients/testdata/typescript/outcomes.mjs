@@ -170,7 +170,7 @@ const cases = {
     ];
     for (const [i, [message, work]] of lazy.entries()) {
       await assert.rejects(client.withLock(`job/${i}`, JOB, work), { name: "TypeError", message }, String(work));
-      assert.match(await keptFailure(`job/${i}`), message);
+      assert.equal(await keptFailure(`job/${i}`), "TypeError");
     }
     assert.equal(starts, 0);
   },

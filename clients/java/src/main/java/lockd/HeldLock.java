@@ -166,18 +166,29 @@ public final class HeldLock implements AutoCloseable {
      * Releases the lock after work that has failed. A lock with {@link LockOptions.Builder#keepOnFailure} is kept.
      * An interrupt or a cancellation does not count among the failures in a row of a resource.
      *
-     * @param error the history of the lock and its next holder get its text, so it must contain no secret
+     * @param error the history of the lock and its next holder get only its class, not its message
      */
     public void fail(Throwable error) {
         refuseIfNested(Objects.requireNonNull(error));
         String text = FAILED;
         boolean isCancelled = hold.isWorkInterrupted();
         try {
-            text = error.toString();
+            text = error.getClass().getName();
             isCancelled |= isCancellation(error) || isCancellation(error.getCause());
         } finally {
             hold.release(isCancelled ? Outcome.CANCELLED : Outcome.FAILURE, text);
         }
+    }
+
+    /**
+     * Is {@link #fail(Throwable)} with a text of your own.
+     *
+     * @param text what the history of the lock and its next holder get
+     */
+    public void fail(String text) {
+        Objects.requireNonNull(text);
+        refuseIfNested(null);
+        hold.release(hold.isWorkInterrupted() ? Outcome.CANCELLED : Outcome.FAILURE, text);
     }
 
     private static boolean isCancellation(Throwable error) {

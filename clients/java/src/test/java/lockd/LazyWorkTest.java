@@ -58,7 +58,7 @@ class LazyWorkTest extends WithNode {
             assertEquals("no success, " + failures + " failed", outcomes(ref));
         }
         assertThrows(IllegalArgumentException.class, () -> client.campaign(ref, KEEP, lock -> Stream.of(1)));
-        assertTrue(client.holders(ref).get(0).failure().contains("returned a stream"));
+        assertEquals("java.lang.IllegalArgumentException", client.holders(ref).get(0).failure());
     }
 
     @Test

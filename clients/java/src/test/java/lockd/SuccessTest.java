@@ -200,7 +200,7 @@ class SuccessTest extends WithNode {
     @Test
     void retryLiftsItsKeptHoldOnlyWithAClaim() throws Exception {
         LockOptions retry = TRY.toBuilder().runId(ref).build();
-        client.lock(ref, KEEP.toBuilder().runId(ref).build()).fail(new IllegalStateException("disk full"));
+        client.lock(ref, KEEP.toBuilder().runId(ref).build()).fail("disk full");
         client.withLock(ref, retry, lock -> {
             Thread.currentThread().interrupt();
             return null;
