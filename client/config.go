@@ -17,6 +17,7 @@ import (
 
 	"lockd/api"
 	"lockd/client/internal/wire"
+	"lockd/internal/secret"
 )
 
 // Config configures a client. A field that is zero has its default value.
@@ -123,6 +124,9 @@ func (c Config) withDefaults() Config {
 func (c Config) Validate() error {
 	c = c.withDefaults()
 	c.TTL = cmp.Or(c.TTL, DefaultTTL)
+	if err := c.refuseSecrets(); err != nil {
+		return err
+	}
 	for _, addr := range c.Addrs {
 		if path, found := strings.CutPrefix(addr, wire.SocketScheme); found && path != "" {
 			continue
@@ -130,9 +134,6 @@ func (c Config) Validate() error {
 		u, err := url.Parse(addr)
 		if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || u.RawQuery != "" || u.Fragment != "" {
 			return fmt.Errorf("%w: address %q is not a URL such as http://10.0.0.1:7410", ErrConfig, addr)
-		}
-		if u.User != nil {
-			return fmt.Errorf("%w: address %s contains a password: nodes know only tokens", ErrConfig, u.Redacted())
 		}
 		if (c.TokenFile != "" || c.Credentials != "") && u.Scheme == "http" && !isLoopback(u.Hostname()) {
 			return fmt.Errorf("%w: anyone on the path to %s could read the token: use https:// in the address",
@@ -148,6 +149,25 @@ func (c Config) Validate() error {
 		return fmt.Errorf("%w: the margin is %v; it must be at most half of the TTL of %v", ErrConfig, c.Margin, c.TTL)
 	case (c.ClientCert == "") != (c.ClientKey == ""):
 		return fmt.Errorf("%w: a client certificate needs its key, and a key its certificate", ErrConfig)
+	}
+	return nil
+}
+
+// refuseSecrets refuses a secret in a setting that errors repeat.
+func (c Config) refuseSecrets() error {
+	for _, addr := range c.Addrs {
+		if strings.Contains(addr, "@") && !strings.HasPrefix(addr, wire.SocketScheme) || secret.In(addr) {
+			return fmt.Errorf("%w: an address contains a user, a password or a token: put the token into the "+
+				"credentials", ErrConfig)
+		}
+	}
+	for setting, file := range map[string]string{
+		"the token file": c.TokenFile, "the CA": c.CACert, "the client certificate": c.ClientCert,
+		"the client key": c.ClientKey,
+	} {
+		if secret.In(file) {
+			return fmt.Errorf("%w: %s is a secret itself: a file name belongs there", ErrConfig, setting)
+		}
 	}
 	return nil
 }

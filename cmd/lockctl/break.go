@@ -143,7 +143,7 @@ func (a *app) removeWaiter(ctx context.Context, c *cli.Context, cluster *client.
 	if !slices.ContainsFunc(n.Waiters, isNamed) {
 		text := fmt.Sprintf("no request %d waits for %s", number, render.Name(n.Name))
 		for _, w := range render.Shown(n.Waiters) {
-			text += "\n  " + advice.RemoveCommand(n, w, reason) + "  # run " + w.RunID
+			text += render.Suggestion("run "+w.RunID, advice.RemoveCommand(n, w, reason))
 		}
 		return exit.With(exit.Refused, errors.New(text))
 	}

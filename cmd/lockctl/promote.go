@@ -43,7 +43,7 @@ func (a *app) promote(ctx context.Context, r *request) error {
 	}
 	choices := ""
 	for _, w := range n.Waiters {
-		choices += "\n  " + advice.PromoteCommand(n, w, ask.Reason) + "  # run " + w.RunID
+		choices += render.Suggestion("run "+w.RunID, advice.PromoteCommand(n, w, ask.Reason))
 	}
 	if ask.Request == 0 {
 		return exit.Usagef("%s: add --request N%s", r.Command.HelpName, choices)

@@ -18,6 +18,7 @@ import (
 	"lockd/cmd/lockd/internal/logwriter"
 	"lockd/cmd/lockd/internal/service"
 	"lockd/internal/buildinfo"
+	"lockd/internal/secret"
 )
 
 // version is set by the linker in a release.
@@ -60,10 +61,10 @@ func run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 		fmt.Fprintf(log, "lockd: %v\n", err)
 		return exitLater
 	case errors.Is(err, config.ErrUsage):
-		fmt.Fprintf(log, "lockd: %v\n%s\n", err, usageHint)
+		fmt.Fprintf(log, "lockd: %s\n%s\n", secret.Mask(err.Error()), usageHint)
 		return exitUsage
 	default:
-		fmt.Fprintf(log, "lockd: %s\n", explainFailure(err))
+		fmt.Fprintf(log, "lockd: %s\n", secret.Mask(explainFailure(err)))
 		return exitFailed
 	}
 }

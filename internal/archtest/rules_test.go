@@ -34,6 +34,7 @@ const (
 	waitgroup  = "internal/waitgroup"
 	patience   = "internal/patience"
 	refusal    = "internal/refusal"
+	secret     = "internal/secret"
 	setaside   = "internal/setaside"
 	socket     = "internal/unixsocket"
 	textfile   = "internal/textfile"
@@ -140,6 +141,7 @@ var layers = map[string]layer{
 	},
 	"metrics": {inside: []string{"api", "cluster", "fsm", "gate", memberid}, outside: []string{prom}},
 	"web":     {never: []string{"net/http"}},
+	secret:    {never: []string{"net", "os", "log", "log/slog"}},
 	textfile: {
 		outside: []string{"golang.org/x/text/encoding/unicode", "golang.org/x/text/transform"},
 		never:   []string{"net", "log", "log/slog"},
@@ -149,7 +151,7 @@ var layers = map[string]layer{
 		never:  []string{"net/http", "os", "log", "log/slog"},
 	},
 	"client": {
-		inside:  []string{"api", joblease, patience, refusal, socket, textfile, usertoken, waitgroup},
+		inside:  []string{"api", joblease, patience, refusal, secret, socket, textfile, usertoken, waitgroup},
 		outside: []string{"github.com/coder/websocket", "golang.org/x/text/unicode/norm", xsys},
 		never:   []string{"log"},
 	},
@@ -198,7 +200,7 @@ var layers = map[string]layer{
 		never:  []string{"log"},
 	},
 	ctl + "render": {
-		inside:  []string{"api", "client", ctl + "locks", refusal},
+		inside:  []string{"api", "client", ctl + "locks", ctl + "lazyregexp", refusal, secret},
 		outside: []string{"github.com/mattn/go-runewidth", "golang.org/x/term"},
 		never:   []string{"log"},
 	},
@@ -210,12 +212,12 @@ var layers = map[string]layer{
 	},
 	ctl + "exit": {inside: []string{"api", "client"}, outside: []string{xsys}, never: []string{"log"}},
 	"cmd/lockd": {
-		inside:  []string{"internal/buildinfo", "cluster/datadir", clusterkey, memberid, textfile},
+		inside:  []string{"internal/buildinfo", "cluster/datadir", clusterkey, memberid, secret, textfile},
 		outside: []string{cli},
 		never:   []string{"net", "net/http", "log/slog"},
 	},
 	"cmd/lockd/internal/config": {
-		inside:  []string{"cluster", "cluster/datadir", "transport/peer/bootstrap", duration, memberid, textfile},
+		inside:  []string{"cluster", "cluster/datadir", "transport/peer/bootstrap", duration, memberid, secret, textfile},
 		outside: []string{cli, yaml, hclog},
 		never:   []string{"net/http", "os/exec", "syscall", "log/slog"},
 	},

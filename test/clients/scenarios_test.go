@@ -44,6 +44,8 @@ var scenarios = []struct {
 	{name: "outwaits any timed freeze", run: outwaitsFreezes},
 	{name: "leaves a failure kept if its retry gives up", run: leavesFailureKept},
 	{name: "tells of a failure, and keeps the lock after it", run: tellsAndKeepsFailures},
+	{name: "tells only the type of an error", run: tellsOnlyTheTypeOfAnError},
+	{name: "repeats no secret in an address", run: repeatsNoSecretInAnAddress},
 	{name: "reports a success only for a success", run: reportsOutcomes},
 	{name: "takes no plain release, close or exit for a success", run: claimsNoSuccess},
 	{name: "lets the first release decide", run: letsFirstReleaseDecide},

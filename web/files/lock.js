@@ -261,8 +261,8 @@ function ending(ended) {
     h("span", { class: "sub" }, time(ended_at)));
 }
 
-// quoted returns a word for a POSIX shell.
-const quoted = (word) => (/^[\w/.:@-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
+// quoted returns a word for a POSIX shell, zsh and fish, in which a backslash is an escape even inside quotes.
+const quoted = (word) => (/^[\w/.:@-]+$/.test(word) ? word : `'${word.replace(/['\\]/g, "'\\$&'")}'`);
 
 function terminal(state) {
   const isLikeFlag = nameText(state).startsWith("-");

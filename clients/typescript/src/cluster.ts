@@ -38,6 +38,7 @@ const MAX_LEARNED = 8;
 const REREAD_MS = 1000;
 /** The same for the API token, unless a node has refused it. */
 const REREAD_TOKEN_MS = 100;
+const TOKEN = /lockd_[\w-]{48}/;
 /** Only proxies have paths. */
 const NODE_URL = /^https:\/\/([\w.-]+|\[[0-9a-f:.]+\])(:\d{1,5})?$/i;
 /** After these, another node or a later attempt may succeed. */
@@ -93,6 +94,9 @@ function checkCertificates(pem: string): string {
 }
 
 function checkAddresses(addresses: string[], hasToken: boolean): string[] {
+  if (addresses.some((address) => address.includes("@") || TOKEN.test(address))) {
+    throw new LockdError("an address contains a user, a password or a token: put the token into the credentials");
+  }
   for (const address of addresses) {
     if (!/^https?:\/\//.test(address) || !URL.canParse(address)) {
       throw new LockdError(`the address ${address} is not a URL such as https://10.0.0.1:7410`);
@@ -146,6 +150,7 @@ export class Cluster {
     const found = this.#credentials ? readCredentials(this.#credentials) : {};
     this.#token = found.token;
     // A Buffer, because Node would take an empty string for its own authorities.
+    if (TOKEN.test(LOCKD_CACERT ?? "")) throw new LockdError("LOCKD_CACERT contains a token: a file name belongs there");
     this.#ca = LOCKD_CACERT ? Buffer.from(readText(LOCKD_CACERT)) : found.ca;
     this.#caFile = LOCKD_CACERT;
     const own = addresses?.length ? addresses : LOCKD_ADDR?.match(/[^,\s]+/g);

@@ -21,7 +21,8 @@ func outdatedBuild(p *api.Problem) string {
 		"To roll back, keep later builds from undoing it:\n"+
 		"  lockctl freeze %[4]s --reason WHY\n"+
 		"  lockctl run --through %[4]s --reason WHY %[4]s -- CMD\n"+
-		"  lockctl unfreeze %[4]s  # only when the fixed build is waiting\n"+
+		"Only when the fixed build is waiting:\n"+
+		"  lockctl unfreeze %[4]s\n"+
 		"If the counter has restarted: lockctl lock reset-build-number %[4]s",
 		p.BuildNumber, p.SupersededByBuild, render.Name(p.Ref), render.PasteableRef(p.Ref))
 }
@@ -62,11 +63,11 @@ func SaySuccessors(ctx context.Context, cluster *client.Client, out *render.Prin
 	}
 	lines := successorLines(states)
 	if more := len(lines) - render.MaxShown; more > 0 {
-		lines = append(lines[:render.MaxShown], fmt.Sprintf("... and %d more", more))
+		lines = append(lines[:render.MaxShown], fmt.Sprintf("\n  ... and %d more", more))
 	}
 	if len(lines) > 0 {
-		out.Say("warning: these waiting jobs will run after this hotfix. Remove those that lack the fix:\n  %s",
-			strings.Join(lines, "\n  "))
+		out.Say("warning: these waiting jobs will run after this hotfix. Remove those that lack the fix:%s",
+			strings.Join(lines, ""))
 	}
 }
 
@@ -89,7 +90,7 @@ func readLocks(ctx context.Context, cluster *client.Client, refs []string, isTre
 	return states, nil
 }
 
-// successorLines returns a command for each waiting request that can still be granted.
+// successorLines returns a suggestion for each waiting request that can still be granted.
 func successorLines(states []api.LockState) (lines []string) {
 	listed := make(map[uint64]bool)
 	add := func(ref string, w api.Wait) {
@@ -104,7 +105,8 @@ func successorLines(states []api.LockState) (lines []string) {
 		if w.Reason != "" {
 			job += ": " + w.Reason
 		}
-		lines = append(lines, RemoveCommand(&locks.Entry{Kind: locks.Reference, Name: ref}, w, "hotfix")+"  # "+job)
+		remove := RemoveCommand(&locks.Entry{Kind: locks.Reference, Name: ref}, w, "hotfix")
+		lines = append(lines, render.Suggestion(job, remove))
 	}
 	for _, state := range states {
 		for _, w := range state.Waiters {

@@ -41,8 +41,9 @@ func RotateKey(keyFile string) string {
 	round := func(keys string) string {
 		return fmt.Sprintf("cat %s | sudo tee %s >/dev/null && sudo systemctl reload lockd", keys, file)
 	}
-	return `whoever has the cluster key can still pose as any member. To lock the removed machines out, change it:
-  umask 077; sudo cat ` + file + ` >old.key; lockd key >new.key    # here; then copy both files to all members
+	return `whoever has the cluster key can still pose as any member. To lock the removed machines out, change it.
+Run this here, and then copy both files to all members:
+  umask 077; sudo cat ` + file + ` >old.key; lockd key >new.key
 Then run the first of these lines on all members, then the second on all, then the third.
 Before each, "sudo lockctl check" must find all members healthy, or one that is down cannot return:
   ` + round("old.key new.key") + `

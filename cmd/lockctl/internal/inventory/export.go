@@ -16,6 +16,10 @@ const textMark = "'"
 var (
 	// interpreted matches formulas, errors, truth values, and a value that would lose a character at its edge.
 	interpreted = lazyregexp.New(`(?i)^[-=+@＝＋－＠#'\pZ]|[^'\pZ]\pZ+$|^(true|false|wahr|falsch|vrai|faux)$`)
+	// innerFormula matches a formula that begins a cell if a spreadsheet splits the line at semicolons, as it does in
+	// many locales. It then ignores our quotes. markedFormula matches the same with its textMark.
+	innerFormula  = lazyregexp.New(`;(['"\pZ]*[-=+@＝＋－＠])`)
+	markedFormula = lazyregexp.New(`;'(['"\pZ]*[-=+@＝＋－＠])`)
 	// numeric matches what may be a number, an amount, a date or a time, if it contains a digit.
 	numeric = lazyregexp.New(`(?i)^([^\pL']|\d[etz]|\d ?[ap]m?|` +
 		`(jan|feb|m[aä]r|apr|ma[yi]|jun|jul|aug|sep|o[ck]t|nov|de[cz])\pL*)+$`)
@@ -34,6 +38,7 @@ func needsMark(value string) bool {
 
 // valueOfCell drops the spaces around a cell, or a textMark that CSV would have written. Other apostrophes stay.
 func valueOfCell(cell string) string {
+	cell = markedFormula().ReplaceAllString(cell, ";$1")
 	if value, isMarked := strings.CutPrefix(cell, textMark); isMarked && needsMark(value) {
 		return value
 	}
@@ -76,6 +81,7 @@ func csvLine(values []string) string {
 		if needsMark(cell) {
 			cell = textMark + cell
 		}
+		cell = innerFormula().ReplaceAllString(cell, ";"+textMark+"$1")
 		if strings.ContainsAny(cell, separators+"\" `") {
 			cell = `"` + strings.ReplaceAll(cell, `"`, `""`) + `"`
 		}

@@ -3,6 +3,7 @@ package inventory
 import (
 	"encoding/csv"
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 
@@ -15,7 +16,7 @@ var (
 		"=1+2", "+49 30", "-x", "@SUM(1)", " =1", "007", "1.10", "1,5", "12E3", "356938035643809", "3-4", "MAR1",
 		"2024-01-02", "2024-01-02T03:04:05Z", "1:30 pm", "true", "50%", "$5", "(1)", "#N/A", "'a", "'007", "a ",
 	}
-	plainValues = []string{"android", "14", "iPhone15,2", `6" x`, "a;=1", "R58", "it's", "ref"}
+	plainValues = []string{"android", "14", "iPhone15,2", `6" x`, "a;b", "R58", "it's", "ref"}
 )
 
 func TestOnlyWhatASpreadsheetWouldChangeIsMarked(t *testing.T) {
@@ -30,8 +31,21 @@ func TestOnlyWhatASpreadsheetWouldChangeIsMarked(t *testing.T) {
 	}
 }
 
+var innerFormulas = []string{"a;=1+2;b", "a; @SUM(1)", `a;"=1"`, "a;'=1", ";-1", "=a;+b"}
+
+func TestNoCellIsAFormulaIfTheLineIsSplitAtSemicolons(t *testing.T) {
+	for _, value := range innerFormulas {
+		text := CSV([]api.Resource{{Ref: "lab/a", Labels: api.Labels{"k": value}}}, "")
+		for cell := range strings.SplitSeq(text, ";") {
+			if strings.IndexAny(strings.TrimLeft(cell, `" `), "=+-@") == 0 {
+				t.Errorf("%q is written as %q", value, text)
+			}
+		}
+	}
+}
+
 func FuzzAnExportIsReadAsItWas(f *testing.F) {
-	for _, value := range append(plainValues, fragileValues...) {
+	for _, value := range slices.Concat(plainValues, fragileValues, innerFormulas) {
 		f.Add(value)
 	}
 	f.Add("0' /") // the name ends with an apostrophe and a space, but no label does

@@ -25,7 +25,7 @@ func (p *Printer) PrintEvent(e client.Event) error {
 			api.Event
 		}{e.ID, e.Event})
 		if err == nil {
-			_, err = fmt.Fprintf(p.Stdout, "%s\n", line)
+			_, err = fmt.Fprintf(p.Stdout, "%s\n", jsonWithoutCICommands(line))
 		}
 		return err
 	case FormatPlain:

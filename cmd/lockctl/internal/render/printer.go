@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"lockd/api"
+	"lockd/internal/secret"
 )
 
 // The values of --output.
@@ -42,7 +43,7 @@ func (p *Printer) Say(format string, args ...any) {
 			args[i] = ErrorText(err)
 		}
 	}
-	text := JoinFunc(strings.Split(fmt.Sprintf(format, args...), "\n"), "\n", Printable)
+	text := JoinFunc(strings.Split(secret.Mask(fmt.Sprintf(format, args...)), "\n"), "\n", Printable)
 	verdict, _, _ := strings.Cut(text, ":")
 	fmt.Fprintln(p.Stderr, "lockctl:", p.ErrScreen.Paint(Colours[verdict], verdict)+text[len(verdict):])
 }
@@ -84,7 +85,7 @@ func IndentedJSON(v any) ([]byte, error) {
 		return nil, err
 	}
 	var indented bytes.Buffer
-	err = json.Indent(&indented, text, "", "  ")
+	err = json.Indent(&indented, jsonWithoutCICommands(text), "", "  ")
 	return append(indented.Bytes(), '\n'), err
 }
 
@@ -92,7 +93,7 @@ func (p *Printer) printTable(w io.Writer, on Screen, t *Table) error {
 	var text strings.Builder
 	if p.Format == FormatPlain {
 		for _, cells := range t.Rows {
-			text.WriteString(strings.Map(tabsOnly, strings.Join(cells, "\t")) + "\n")
+			text.WriteString(withoutCICommands(strings.Map(tabsOnly, strings.Join(cells, "\t"))) + "\n")
 		}
 	} else {
 		text.WriteString(strings.Join(on.Lines(t), ""))

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,9 +11,9 @@ import (
 
 // Name returns a name as people see it. It is quoted if it would look like another
 // name, or could steer the terminal.
-func Name(name string) string { return refusal.Name(name) }
+func Name(name string) string { return withoutCICommands(refusal.Name(name)) }
 
-// Printable escapes characters that steer the terminal, turn text around or cannot be seen.
+// Printable escapes characters that steer the terminal or a CI runner, turn text around or cannot be seen.
 func Printable(text string) string {
 	var b strings.Builder
 	for _, r := range text {
@@ -22,7 +23,7 @@ func Printable(text string) string {
 			b.WriteString(strings.Trim(strconv.QuoteRune(r), "'"))
 		}
 	}
-	return b.String()
+	return withoutCICommands(b.String())
 }
 
 // QuotedWords returns words as part of a POSIX shell's command line.
@@ -46,19 +47,37 @@ func PasteableRef(ref string) string {
 	return Pasteable(ref)
 }
 
+// Suggestion returns two indented lines, each after a newline: what a command is for, and the command. They are
+// separate because an interactive zsh has no comments, and would run the text of other users.
+func Suggestion(effect, command string) string { return "\n  " + effect + ":\n    " + command }
+
 // Pasteable is ShellQuote for a command line that a person reads before pasting it.
 func Pasteable(text string) string {
 	if Printable(text) == text {
 		return ShellQuote(text)
 	}
-	return "$" + strings.ReplaceAll(ShellQuote(Printable(strings.ReplaceAll(text, `\`, `\\`))), `'\''`, `\'`) // bash, zsh and ksh
+	var escaped strings.Builder // for printf, because fish and dash lack $'...'
+	for _, r := range text {
+		if strconv.IsPrint(r) && !strings.ContainsRune(`\'"#:!`, r) {
+			escaped.WriteRune(r)
+			continue
+		}
+		for _, b := range []byte(string(r)) {
+			fmt.Fprintf(&escaped, `\0%03o`, b)
+		}
+	}
+	return `"$(printf %b '` + escaped.String() + `')"`
 }
 
-// ShellQuote returns text as one word of a POSIX shell's command line.
+// outsideQuotes takes a backslash out of the quotes, too, because it is an escape there in fish.
+var outsideQuotes = strings.NewReplacer(`'`, `'\''`, `\`, `'\\'`)
+
+// ShellQuote returns text as one word for a POSIX shell, zsh and fish.
 func ShellQuote(text string) string {
 	const harmless = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./:@%+,="
-	if text != "" && strings.Trim(text, harmless) == "" {
+	isExpanded := strings.HasPrefix(text, "=") || text == "%self" // by zsh, and by fish
+	if text != "" && strings.Trim(text, harmless) == "" && !isExpanded {
 		return text
 	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+	return "'" + outsideQuotes.Replace(text) + "'"
 }

@@ -117,7 +117,8 @@ func TestShellQuote(t *testing.T) {
 func TestNamesThatDeceiveAreQuoted(t *testing.T) {
 	for name, want := range map[string]struct{ readable, pasted string }{
 		"prod/db": {"prod/db", "prod/db"}, "two words": {"two words", "'two words'"}, "größe": {"größe", "'größe'"},
-		"x ": {`"x "`, "'x '"}, "x\u00a0y": {`"x\u00a0y"`, `$'x\u00a0y'`}, "a\u202e'b\\": {`"a\u202e'b\\"`, `$'a\u202e\'b\\'`},
+		"x ": {`"x "`, "'x '"}, "x\u00a0y": {`"x\u00a0y"`, `"$(printf %b 'x\0302\0240y')"`},
+		"a\u202e'b\\": {`"a\u202e'b\\"`, `"$(printf %b 'a\0342\0200\0256\0047b\0134')"`},
 	} {
 		if got := Name(name); got != want.readable {
 			t.Errorf("%q is shown as %s, want %s", name, got, want.readable)

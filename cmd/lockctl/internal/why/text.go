@@ -67,13 +67,9 @@ func (e *Explanation) Text(on render.Screen) string {
 			" wait for each other: none can continue until another run releases a lock"
 		section("Circle", []string{circle})
 	}
-	longest := 0
-	for _, s := range e.Next {
-		longest = max(longest, len(s.Command))
-	}
 	var next []string
 	for _, s := range e.Next {
-		next = append(next, fmt.Sprintf("%-*s  # %s", longest, s.Command, s.Effect))
+		next = append(next, s.Effect+":", "  "+s.Command) // as in render.Suggestion
 	}
 	section("Next", next)
 	return b.String()

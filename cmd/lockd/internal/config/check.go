@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"lockd/internal/memberid"
+	"lockd/internal/secret"
 	"lockd/transport/peer/bootstrap"
 )
 
@@ -22,7 +23,7 @@ const minMultiplier, maxMultiplier = 0.5, 100
 // check checks what the operator has given, and parses the flags that Config has in another form.
 func (l *Loader) check() error {
 	for _, step := range []func() error{
-		l.checkValues, l.parseLog, l.config.Client.check, l.config.Peer.check,
+		l.refuseSecrets, l.checkValues, l.parseLog, l.config.Client.check, l.config.Peer.check,
 		l.parseMembers, l.parseHosts, l.parseProxies, l.checkTypos, l.checkDev,
 	} {
 		if err := step(); err != nil {
@@ -30,6 +31,23 @@ func (l *Loader) check() error {
 		}
 	}
 	return nil
+}
+
+// refuseSecrets refuses a secret where the name of its file belongs, because errors and logs repeat that name.
+func (l *Loader) refuseSecrets() error {
+	for name, path := range l.config.paths() {
+		if secret.In(path) {
+			return refuse(name, "--%s is a secret itself: a file name belongs there. Save the secret in a file", name)
+		}
+	}
+	return nil
+}
+
+// paths returns the settings that name the files which the node reads.
+func (c *Config) paths() map[string]string {
+	return map[string]string{
+		"data-dir": c.DataDir, "cluster-key": c.ClusterKey, "tls-cert": c.Client.TLSCert, "tls-key": c.Client.TLSKey,
+	}
 }
 
 func (l *Loader) checkValues() error {

@@ -54,9 +54,7 @@ func lookalike(r rune) string {
 // like. It refuses those with which no node can have run, and warns of the others.
 func (l *Loader) checkTypos() error {
 	c := &l.config
-	paths := map[string]string{
-		"data-dir": c.DataDir, "cluster-key": c.ClusterKey, "tls-cert": c.Client.TLSCert, "tls-key": c.Client.TLSKey,
-	}
+	paths := c.paths()
 	for _, name := range l.settings {
 		from := c.Source.origins[name]
 		if from.typo == "" {

@@ -30,11 +30,18 @@ record Settings(List<String> addresses, String credentials, String token, String
         Json found = credentials.isEmpty() ? Json.EMPTY : readCredentials(credentials);
         String token = found.text("token");
         List<String> own = given.isEmpty() ? split(environment.getOrDefault("LOCKD_ADDR", "")) : given;
+        if (own.stream().anyMatch(address -> address.contains("@") || containsToken(address))) {
+            throw new LockdException(
+                    "an address contains a user, a password or a token: put the token into the credentials");
+        }
         List<String> addresses = Stream.of(own, found.texts("addresses"), LOCAL_CLUSTER)
                 .filter(list -> !list.isEmpty()).findFirst().orElseThrow()
                 .stream().map(address -> checkAddress(address, !token.isEmpty())).distinct().toList();
         String ownCa = found.text("ca").isEmpty() ? null : found.text("ca");
         String caFile = environment.getOrDefault("LOCKD_CACERT", "");
+        if (containsToken(caFile)) {
+            throw new LockdException("LOCKD_CACERT contains a token: a file name belongs there");
+        }
         try {
             String ca = caFile.isEmpty() ? ownCa : TextFile.read(caFile);
             return new Settings(addresses, credentials, token, ca, environment, !own.isEmpty());
@@ -87,6 +94,10 @@ record Settings(List<String> addresses, String credentials, String token, String
         }
         return new Settings(listed.isEmpty() ? addresses : listed, credentials, token, pem.isEmpty() ? ca : pem,
                 environment, hasOwnAddresses);
+    }
+
+    private static boolean containsToken(String text) {
+        return text.matches("(?s).*lockd_[\\w-]{48}.*");
     }
 
     private static String checkAddress(String address, boolean hasToken) {
