@@ -8,7 +8,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -102,9 +104,36 @@ func prepareScripts(t *testing.T, p pairing) (args, env []string) {
 		t.Fatalf("%s has no %s, beside which this test sets ContinueOnError", harness, field)
 	}
 	added := fmt.Sprintf(`ContinueOnError: os.Getenv(%q) != "", `, continueVariable)
+	if p.isOld && lastRelease.Version == "0.9.0" {
+		text = strings.Replace(text, `"testdata/script"`, strconv.Quote(upgradeScripts(t, p)), 1)
+	}
 	edits := harnessEdits(t, p)
 	edits[harness] = strings.Replace(text, field, added+field, 1)
 	return []string{overlay(t, p.tree, edits)}, nil
+}
+
+var (
+	acquireCommand = regexp.MustCompile(`lockctl .*?\b(lock|key) acquire`)
+	lifetimeFlag   = regexp.MustCompile(`--(ttl|session|export)\b`)
+)
+
+// upgradeScripts returns a folder with the scripts of 0.9.0 after the changelog's upgrade step for an acquire without
+// a lifetime. Most of them begin with one, and would otherwise check nothing after its refusal.
+func upgradeScripts(t *testing.T, p pairing) string {
+	old, upgraded := filepath.Join(p.tree, "test/lockctl/testdata/script"), t.TempDir()
+	files, err := os.ReadDir(old)
+	must(t, err)
+	for _, file := range files {
+		var script strings.Builder
+		for line := range strings.Lines(read(t, old, file.Name())) {
+			if !lifetimeFlag.MatchString(line) {
+				line = acquireCommand.ReplaceAllString(line, "$0 --persistent")
+			}
+			script.WriteString(line)
+		}
+		must(t, os.WriteFile(filepath.Join(upgraded, file.Name()), []byte(script.String()), 0o644))
+	}
+	return upgraded
 }
 
 // harnessEdits returns the files of the release's harness that today's lockd needs changed, with their new texts.

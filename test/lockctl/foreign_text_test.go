@@ -14,7 +14,7 @@ func TestASuggestedCommandCanBePastedIntoEveryShell(t *testing.T) {
 			needProgram(t, shell)
 			runSteps(t, cluster, shellCheck(`
 				for name in '=ls' '$(touch ran)' "a\\';touch ran;echo \\'" $'b\u200b\\\';touch ran;\'!' '##[c]'; do
-					name=$name`+shell+`
+					name=${name}`+shell+`
 					lockctl lock acquire --persistent --literal --run-id '$(touch ran)' "$name" >/dev/null || exit
 					lockctl why "$name" | grep '^ *lockctl break' | setsid -w `+shell+` `+flags+` >log 2>&1
 					lockctl run -n --literal "$name" -- echo free
