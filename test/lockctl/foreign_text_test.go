@@ -17,7 +17,7 @@ func TestASuggestedCommandCanBePastedIntoEveryShell(t *testing.T) {
 					name=${name}`+shell+`
 					lockctl lock acquire --persistent --literal --run-id '$(touch ran)' "$name" >/dev/null || exit
 					lockctl why "$name" | grep '^ *lockctl break' | setsid -w `+shell+` `+flags+` >log 2>&1
-					lockctl run -n --literal "$name" -- echo free
+					lockctl run -n --literal "$name" -- echo free 2>log
 				done; test ! -e ran`, "free\nfree\nfree\nfree\nfree"))
 		})
 	}

@@ -30,7 +30,7 @@ const (
 	OuterCluster = "LOCKD_OUTER_CLUSTER"
 	// ExportedCluster says which cluster has the lock that the shell has exported last.
 	ExportedCluster = "LOCKD_EXPORTED_CLUSTER"
-	Session      = "LOCKD_SESSION"
+	Session         = "LOCKD_SESSION"
 	// Renewer has the pid of the process that renews Session for "lock acquire --export".
 	Renewer = "LOCKD_RENEWER"
 	// Label is followed by the key of a label. Those variables are of the innermost lock on resources.
