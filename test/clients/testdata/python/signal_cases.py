@@ -104,22 +104,6 @@ def test_an_exception_passes_through_at_each_step() -> None:
     assert not ask("/v1/locks?prefix=x/")["locks"]
 
 
-def test_a_signal_handler_may_raise_while_a_failure_is_described() -> None:
-    class Interrupted(Exception):
-        def __str__(self) -> str:
-            signal.raise_signal(signal.SIGALRM)
-            return "failed"
-
-    def on_alarm(*_: object) -> None:
-        signal.signal(signal.SIGALRM, signal.SIG_IGN)
-        raise TimeoutError()
-
-    signal.signal(signal.SIGALRM, on_alarm)
-    with raises(TimeoutError), lockd.Client(ttl=TTL).lock("x"):
-        raise Interrupted()
-    eventually(lambda: counts("x") == (0, 0))
-
-
 def test_an_exception_that_cannot_be_printed_passes_through() -> None:
     class Unprintable(Exception):
         def __str__(self) -> str:

@@ -57,7 +57,7 @@ class ElectionTest extends WithNode {
         assertSame(error, assertThrows(IOException.class, () -> client.campaign(ref, TRY, lock -> {
             throw error;
         })));
-        assertEquals(error.toString(), client.lock(ref, TRY).previousFailure().orElseThrow().cause());
+        assertEquals("java.io.IOException", client.lock(ref, TRY).previousFailure().orElseThrow().cause());
     }
 
     @Test

@@ -77,7 +77,7 @@ class LazyWorkTest extends WithNode {
             failures++;
             assertEquals("no success, " + failures + " failed", outcomes(ref));
         }
-        assertEquals(error.toString(), client.lock(ref, TRY).previousFailure().orElseThrow().cause());
+        assertEquals("java.io.IOException", client.lock(ref, TRY).previousFailure().orElseThrow().cause());
     }
 
     @Test
