@@ -71,7 +71,8 @@ func largeLog(a *attacker) string {
 			refs = append(refs, fmt.Sprintf(`{"ref":"%s/%d"}`, strings.Repeat("x", 450), n))
 		}
 		path := []string{"/v1/locks/acquire", "/v1/locks/release"}[i%2]
-		return post(path, `{"run_id":"attacker","refs":[%s]}`, strings.Join(refs, ","))
+		lifetime := []string{`"persistent":true,`, ""}[i%2]
+		return post(path, `{"run_id":"attacker",%s"refs":[%s]}`, lifetime, strings.Join(refs, ","))
 	})
 	wait(a.ctx, 10*time.Second)
 	var largest int64

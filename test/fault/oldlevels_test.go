@@ -29,7 +29,7 @@ func (u *upgraded) post(n *real.Node, path, body string) (status int, response s
 
 func (u *upgraded) expectAcquire(n *real.Node, ref, run string, want int) {
 	u.t.Helper()
-	body := fmt.Sprintf(`{"ref":%q,"run_id":%q}`, ref, run)
+	body := fmt.Sprintf(`{"ref":%q,"run_id":%q,"persistent":true}`, ref, run)
 	if status, response := u.post(n, "/v1/locks/acquire", body); status != want {
 		u.t.Errorf("%s gives %s for %s the status %d, want %d: %s", n.Name, ref, run, status, want, response)
 	}

@@ -139,7 +139,7 @@ func (u *upgraded) restart(lockd string, nodes ...*real.Node) {
 
 // urgent sends a command of the next level and returns the answer.
 func (u *upgraded) urgent(n *real.Node) string {
-	const body = `{"key":"k","run_id":"r","urgent":true}`
+	const body = `{"key":"k","run_id":"r","persistent":true,"urgent":true}`
 	answer := httpcall.Client{HTTP: u.HTTP}.Do(u.t.Context(), http.MethodPost, n.URL+"/v1/keys/acquire", body)
 	if answer.Err != nil {
 		u.t.Fatal(answer.Err)

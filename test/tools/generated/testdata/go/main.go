@@ -27,11 +27,11 @@ func main() {
 
 func useReference(ctx context.Context, client *ClientWithResponses) {
 	ref := "prod/db"
-	held := must(client.AcquireLocksWithResponse(ctx, LockAcquire{Ref: &ref, RunId: "first", Ttl: new("1m")})).JSON200
+	held := must(client.AcquireLocksWithResponse(ctx, LockAcquire{Ref: &ref, RunId: new("first"), Ttl: new("1m")})).JSON200
 	var token int64 = held.Locks[0].Token
 	fmt.Println(held.Result, held.Locks[0].Ref, "with token", token)
 
-	second := LockAcquire{Refs: &[]LockWant{{Ref: ref, Mode: new(Shared)}}, RunId: "second", Ttl: new("1m")}
+	second := LockAcquire{Refs: &[]LockWant{{Ref: ref, Mode: new(Shared)}}, RunId: new("second"), Ttl: new("1m")}
 	var refusal *Problem = must(client.AcquireLocksWithResponse(ctx, second)).ApplicationproblemJSON409
 	fmt.Println("refused:", refusal.Code, "by", *(*refusal.Conflicts)[0].Holders[0].RunId)
 	second.Wait, second.Poll = new("1m"), new("0s")
@@ -53,7 +53,7 @@ func useReference(ctx context.Context, client *ClientWithResponses) {
 func useKey(ctx context.Context, client *ClientWithResponses) {
 	open := SessionOpen{Ttl: "1m", Client: &ClientInfo{Name: new("generated")}}
 	session := must(client.OpenSessionWithResponse(ctx, open)).JSON201.Id
-	acquire := KeyAcquire{Key: "jobs", RunId: "third", Limit: new(2), Session: &session, Seq: new(int64(1))}
+	acquire := KeyAcquire{Key: "jobs", RunId: new("third"), Limit: new(2), Session: &session, Seq: new(int64(1))}
 	held := must(client.AcquireKeyWithResponse(ctx, acquire)).JSON200
 	fmt.Println(held.Result, "the key", held.Key, "in slot", held.Slot)
 	fmt.Println("closing released", must(client.CloseSessionWithResponse(ctx, session)).JSON200.Released)
