@@ -144,7 +144,7 @@ func TestATTLBoundsTheHarmOfALateCopyAndAClosedSessionRulesItOut(t *testing.T) {
 	acquires := []api.KeyAcquire{
 		{Key: "session", RunID: "a", Session: session.ID},
 		{Key: "ttl", RunID: "b", TTL: api.Duration(10 * time.Second)},
-		{Key: "persistent", RunID: "c"},
+		{Key: "persistent", RunID: "c", Persistent: true},
 	}
 	conns := []*tls.Conn{o.connect(), o.connect(), o.connect()}
 	o.pull()

@@ -84,7 +84,7 @@ func (c *cluster) acquire(ref, run, client, reason, fields string) {
 }
 
 func (c *cluster) release(ref, run string) {
-	c.post("/v1/locks/release", `{"ref":%q,"run_id":%q,"session":%q}`, ref, run, c.sessions[run])
+	c.post("/v1/locks/release", `{"ref":%q,"run_id":%q,"session":%q,"success":true}`, ref, run, c.sessions[run])
 }
 
 func (c *cluster) fail(ref, run, failure string) {

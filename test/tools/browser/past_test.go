@@ -160,10 +160,11 @@ func (j *job) granted() string {
 // finish releases the hold. An empty failure is a success.
 func (j *job) finish(failure string) {
 	j.node.t.Helper()
+	outcome := `"success":true`
 	if failure != "" {
-		failure = fmt.Sprintf(`,"failure":%q`, failure)
+		outcome = fmt.Sprintf(`"failure":%q`, failure)
 	}
-	j.node.post("/v1/locks/release", `{"ref":%q,"run_id":%q,"session":%q%s}`, j.ref, j.run, j.session, failure)
+	j.node.post("/v1/locks/release", `{"ref":%q,"run_id":%q,"session":%q,%s}`, j.ref, j.run, j.session, outcome)
 	j.cancel()
 }
 

@@ -128,7 +128,7 @@ func TestTheTimelineCountsOnlyKnownTimeAndStaysUpToDate(t *testing.T) {
 		b.sees("#timeline .tiles", fmt.Sprint(6+i, " granted .* ", 1+i, " failed"))
 		j.finish("exit status 1")
 		b.sees("#timeline .tiles", fmt.Sprint(6+i, " granted .* ", 2+i, " failed"))
-		n.post("/v1/locks/release", `{"ref":"prod/new","run_id":%q}`, j.run)
+		n.post("/v1/locks/release", `{"ref":"prod/new","run_id":%q,"success":true}`, j.run)
 	}
 	b.follow(".lanes", "api")
 	b.sees(figures, "^prod – in use – typical wait prod/api 20 % in use 60 min typical wait$")
