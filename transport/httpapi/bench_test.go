@@ -58,19 +58,22 @@ func BenchmarkAcquireAndRelease(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	const acquire = `{"key":"deploy/production","run_id":"run-0001"}`
+	bodies := []string{
+		`{"key":"deploy/production","run_id":"run-0001","persistent":true}`,
+		`{"key":"deploy/production","run_id":"run-0001"}`,
+	}
 	var requests []*http.Request
-	for _, path := range []string{"/v1/keys/acquire", "/v1/keys/release"} {
+	for i, path := range []string{"/v1/keys/acquire", "/v1/keys/release"} {
 		request := httptest.NewRequest(http.MethodPost, path, nil)
 		request.Header.Set("Content-Type", api.ContentJSON)
-		request.ContentLength = int64(len(acquire))
+		request.ContentLength = int64(len(bodies[i]))
 		request.Host = "127.0.0.1:7410"
 		requests = append(requests, request)
 	}
 	b.ReportAllocs()
 	for b.Loop() {
-		for _, request := range requests {
-			request.Body = io.NopCloser(strings.NewReader(acquire))
+		for i, request := range requests {
+			request.Body = io.NopCloser(strings.NewReader(bodies[i]))
 			server.ServeHTTP(discard{http.Header{}}, request)
 		}
 	}
@@ -100,8 +103,9 @@ func BenchmarkStreamMessage(b *testing.B) {
 	const requests = 64
 	asked := []byte("[")
 	for i := range requests {
-		verb := []string{"acquire", "release"}[i%2]
-		asked = fmt.Appendf(asked, `{"id":%d,"path":"/v1/keys/%s","body":{"key":"k%d","run_id":"r1"}},`, i+1, verb, i/2)
+		verb, lifetime := []string{"acquire", "release"}[i%2], []string{`,"persistent":true`, ""}[i%2]
+		asked = fmt.Appendf(asked, `{"id":%d,"path":"/v1/keys/%s","body":{"key":"k%d","run_id":"r1"%s}},`,
+			i+1, verb, i/2, lifetime)
 	}
 	asked[len(asked)-1] = ']'
 	var message bytes.Buffer

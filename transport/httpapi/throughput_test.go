@@ -62,9 +62,11 @@ func cyclesByHTTP(b *testing.B, addr string, clients int) {
 	for i := range clients {
 		share := b.N/clients + 1
 		all.Go(func() {
-			body := fmt.Sprintf(`{"key":"k%d","run_id":"r%d"}`, i, i)
+			names := fmt.Sprintf(`{"key":"k%d","run_id":"r%d"`, i, i)
+			steps := [][2]string{{"acquire", names + `,"persistent":true}`}, {"release", names + "}"}}
 			for range share {
-				for _, verb := range []string{"acquire", "release"} {
+				for _, step := range steps {
+					verb, body := step[0], step[1]
 					request, _ := http.NewRequest(http.MethodPost, "http://"+addr+"/v1/keys/"+verb, strings.NewReader(body))
 					answer, err := transport.RoundTrip(request)
 					if err != nil || answer.StatusCode != http.StatusOK {
@@ -138,14 +140,15 @@ func streamCycles(b *testing.B, addr string, name, inFlight, cycles int) {
 }
 
 func (c *cycler) ask(id int) {
-	verb := "acquire"
+	verb, lifetime := "acquire", `,"persistent":true`
 	if id%2 == 1 {
-		verb = "release"
+		verb, lifetime = "release", ""
 	}
 	if len(c.out) > 1 {
 		c.out = append(c.out, ',')
 	}
-	c.out = fmt.Appendf(c.out, `{"id":%d,"path":"/v1/keys/%s","body":{"key":"s%d.k%d","run_id":"r%d"}}`, id, verb, c.name, id/2, id/2)
+	c.out = fmt.Appendf(c.out, `{"id":%d,"path":"/v1/keys/%s","body":{"key":"s%d.k%d","run_id":"r%d"%s}}`,
+		id, verb, c.name, id/2, id/2, lifetime)
 }
 
 // answered goes through one message, which is not decoded: the benchmark is not
