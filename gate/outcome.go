@@ -20,9 +20,9 @@ const SuccessClaimLevel = 6
 const unclaimedFailure = "released without a claim of success"
 
 // forHold returns op with the outcome that it reports for h.
-func (op *Release) forHold(h *Hold) *Release {
+func (op *Release) forHold(h *Hold) Release {
 	if op.Claim != NoClaim {
-		return op
+		return *op
 	}
 	decided := *op
 	switch {
@@ -32,7 +32,7 @@ func (op *Release) forHold(h *Hold) *Release {
 	default:
 		decided.Unfinished = !h.Session.IsZero() || h.Unrepaired != nil
 	}
-	return &decided
+	return decided
 }
 
 // spares reports whether g, a part of op, leaves h alone. A repeated clean-up must not lift the failure that its job

@@ -19,9 +19,10 @@ func (t *Table) release(cmd *Command, op *Release) Result {
 	for _, g := range result.Grants {
 		if h := t.liveHoldOf(Owner{t.caller.User, op.Run}, g.Name); h != nil && h.Token == g.Token {
 			outcome := op.forHold(h)
-			keep := t.keepAfterRelease(h, outcome, session)
+			keep := t.keepAfterRelease(h, &outcome, session)
 			t.endHold(h, holdEnd{
-				end: EndReleased, release: outcome, failure: outcome.Failure, keep: keep, loser: t.loser(h, session),
+				end: EndReleased, isRelease: true, release: outcome, failure: outcome.Failure, keep: keep,
+				loser: t.loser(h, session),
 			})
 			result.Kept = result.Kept || keep != nil
 		}
@@ -262,8 +263,9 @@ func (t *Table) loser(h *Hold, released SessionID) SessionID {
 // holdEnd says how a hold ends.
 type holdEnd struct {
 	end End
-	// release is nil unless a Release ends the hold.
-	release *Release
+	// release is zero unless isRelease. As a pointer, it would cost each release an allocation.
+	release   Release
+	isRelease bool
 	// delay is zero unless the hold ends badly (rule 10).
 	delay time.Duration
 	// by is nil unless the hold is broken or lifted.
@@ -278,7 +280,7 @@ type holdEnd struct {
 }
 
 func (t *Table) endHold(h *Hold, how holdEnd) {
-	isUnfinished := how.end == EndClosed || how.release != nil && how.release.Unfinished
+	isUnfinished := how.end == EndClosed || how.release.Unfinished
 	if u := t.unrepairedOf(h); u != nil && isUnfinished { // the next retry must still be told
 		how.failure = cmp.Or(how.failure, u.Failure)
 	}

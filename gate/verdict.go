@@ -33,7 +33,7 @@ func (s *state) verdictOf(h *Hold, how *holdEnd) Verdict {
 		return 0
 	case how.end == EndExpired:
 		return Failed
-	case how.release == nil, how.release.Unfinished:
+	case !how.isRelease, how.release.Unfinished:
 		return 0
 	case how.release.Failure != "":
 		return Failed
