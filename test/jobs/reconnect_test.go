@@ -77,7 +77,7 @@ func TestJobsReconnectWithFewHandshakes(t *testing.T) {
 // A job that resumes may first notice the end of its lease, or first read that the cluster has ended its session.
 func TestAPausedJobNamesThePause(t *testing.T) {
 	t.Parallel()
-	jobs := newTLSSite(t).startSleepers(t, real.ByLength(60, 10), "")
+	jobs := newTLSSite(t).startSleepers(t, real.ByLength(60, 10), "--ttl 15s")
 	real.Pause(t.Context(), 2*time.Second) // a node reports losses to the stream that has sent a keepalive
 	for _, j := range jobs {
 		j.signalGroup(syscall.SIGSTOP)
