@@ -175,6 +175,8 @@ type Status struct {
 	// try again, and Trying says that one of them is not done.
 	Obstacles []Obstacle `json:"obstacles,omitzero"`
 	Trying    bool       `json:"trying,omitzero"`
+	// ExpiringTokens lists 20 at most, the earliest first.
+	ExpiringTokens []ExpiringToken `json:"expiring_tokens,omitzero"`
 }
 
 // Thaw is the body of POST /v1/thaw. Now lets grants begin without a wait.

@@ -46,6 +46,8 @@ const (
 	// HeaderClientID is a header of requests, and of the handshake of a stream: 16 random hexadecimal digits that
 	// make several sessions one client (rule 32). A client with one session needs none.
 	HeaderClientID = "Lockd-Client-Id"
+	// HeaderPageKey is a header of the web page's requests: the SignedIn.PageKey without which its cookie is ignored.
+	HeaderPageKey = "Lockd-Page-Key"
 )
 
 // AgentLockctl is the User-Agent of lockctl, whose release is a success unless it says otherwise (rule 29).

@@ -1817,7 +1817,9 @@ paths:
       operationId: login
       summary: Sign a browser in
       description: >-
-        The token goes into the HttpOnly cookie `lockd_NODE`, which is accepted like a bearer token in same-origin requests.
+        This sets an HttpOnly cookie, and returns a page key. Same-origin requests that carry the cookie, and the key in the
+        header Lockd-Page-Key, act as the token's user on any node. That lasts for 12 hours, until the sign-out, or until
+        the token stops working.
       requestBody:
         content:
           application/json:
@@ -1828,7 +1830,7 @@ paths:
           headers: *headers
           content:
             application/json:
-              schema: {$ref: '#/components/schemas/Confirmation'}
+              schema: {$ref: '#/components/schemas/SignedIn'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -1844,7 +1846,7 @@ paths:
       summary: Sign a browser out
       responses:
         "200":
-          description: The cookie is deleted.
+          description: The cookie is deleted. From level 6 on, all nodes refuse its copies.
           headers: *headers
           content:
             application/json:
@@ -3022,6 +3024,23 @@ components:
         name: {type: string}
         allow: {$ref: '#/components/schemas/Rules'}
         former_token: {type: boolean, description: The token from before the last rotation still works}
+        token: {$ref: '#/components/schemas/TokenLife'}
+        former: {$ref: '#/components/schemas/TokenLife'}
+    TokenLife:
+      type: object
+      description: The dates of an API token. A cluster records them from level 6 on.
+      properties:
+        created_at: {type: string, format: date-time}
+        expires_at: {type: string, format: date-time, description: Absent if the token never expires}
+        expired: {type: boolean}
+        last_used_on: {type: string, format: date, description: The day in UTC}
+    ExpiringToken:
+      type: object
+      required: [expires_at]
+      properties:
+        user: {type: string, description: Absent unless you are that user or an admin}
+        expires_at: {type: string, format: date-time}
+        former: {type: boolean, description: A rotation has replaced the token}
     UserList:
       type: object
       required: [users]
@@ -3036,6 +3055,8 @@ components:
         name: {type: string}
         allow: {$ref: '#/components/schemas/Rules'}
         token: {$ref: '#/components/schemas/NewToken'}
+        for: {type: string, description: 'Let the token expire after this duration, from 1s to ten years. Needs level 6', examples: [2160h]}
+        until: {type: string, format: date-time, description: Let the token expire at this time. Needs level 6}
     UserRules:
       type: object
       required: [allow]
@@ -3046,8 +3067,11 @@ components:
       type: object
       additionalProperties: false
       properties:
-        now: {type: boolean, description: Revoke the previous token at once instead of at the next rotation}
+        now: {type: boolean, description: Revoke the previous token at once instead of after a week or at the next rotation}
         token: {$ref: '#/components/schemas/NewToken'}
+        for: {type: string, description: 'Let the token expire after this duration, from 1s to ten years. Needs level 6', examples: [2160h]}
+        until: {type: string, format: date-time, description: Let the token expire at this time. Needs level 6}
+        forever: {type: boolean, description: 'Never let the token expire. Without for, until and forever, it lasts as long as the previous one was meant to'}
     Credentials:
       type: object
       required: [user, token, addresses]
@@ -3056,6 +3080,8 @@ components:
         token: {type: string}
         addresses: {type: array, items: {type: string}}
         ca: {type: string, description: 'The CA of the nodes'' certificates, in PEM form'}
+        expires_at: {type: string, format: date-time, description: When the token expires}
+        former_expires_at: {type: string, format: date-time, description: When the token from before a rotation expires}
     Confirmation:
       type: object
       required: [detail]
@@ -3171,6 +3197,12 @@ components:
       properties:
         token: {type: string}
         code: {type: string}
+    SignedIn:
+      type: object
+      required: [detail, page_key]
+      properties:
+        detail: {type: string}
+        page_key: {type: string}
     LoginLink:
       type: object
       required: [url]
@@ -3397,6 +3429,10 @@ components:
           description: What the members found when they last tried new connections. This request makes them try again
           type: array
           items: {$ref: '#/components/schemas/Obstacle'}
+        expiring_tokens:
+          description: The first 20 API tokens that are in use and expire within a week
+          type: array
+          items: {$ref: '#/components/schemas/ExpiringToken'}
         trying:
           description: A member is still trying. Ask again for its result
           type: boolean

@@ -13,7 +13,7 @@ type Code string
 const (
 	// CodeInvalidRequest: A field is missing, unknown or out of range. The detail names it.
 	CodeInvalidRequest Code = "invalid_request"
-	// CodeUnauthenticated: The API token is missing, or no user has it any more. Get new credentials.
+	// CodeUnauthenticated: The API token is missing or has expired, or no user has it any more. Get new credentials.
 	CodeUnauthenticated Code = "unauthenticated"
 	// CodeForbidden: No rule of the user allows this, or the node refuses the request's origin or Host
 	// header, or the path needs the Unix socket. The detail says which.

@@ -1,5 +1,7 @@
 package api
 
+import "time"
+
 // The names of the users that every cluster has.
 const (
 	// UserRoot calls through the Unix socket of a node, and is admin.
@@ -15,6 +17,34 @@ type User struct {
 	Allow []string `json:"allow"`
 	// FormerToken says that the token from before the last rotation still works.
 	FormerToken bool `json:"former_token"`
+	// Token describes the current token, and Former that from before the last rotation, even if it has expired.
+	Token  TokenLife `json:"token,omitzero"`
+	Former TokenLife `json:"former,omitzero"`
+}
+
+// TokenLife holds the dates of an API token. A cluster records them from level 6 on.
+type TokenLife struct {
+	CreatedAt time.Time `json:"created_at,omitzero"`
+	// ExpiresAt is absent if the token never expires.
+	ExpiresAt time.Time `json:"expires_at,omitzero"`
+	Expired   bool      `json:"expired,omitzero"`
+	// LastUsedOn is a day in UTC, such as 2027-01-08.
+	LastUsedOn string `json:"last_used_on,omitzero"`
+}
+
+// Expiry says when a new token expires. Set one field at most.
+type Expiry struct {
+	For   Duration  `json:"for,omitzero"`
+	Until time.Time `json:"until,omitzero"`
+}
+
+// ExpiringToken is an API token that is in use, and expires within a week.
+type ExpiringToken struct {
+	// User is absent unless the caller is that user or an admin.
+	User      string    `json:"user,omitzero"`
+	ExpiresAt time.Time `json:"expires_at"`
+	// Former says that a rotation has replaced the token.
+	Former bool `json:"former,omitzero"`
 }
 
 // UserList is a page of GET /v1/users, sorted by name.
@@ -31,6 +61,8 @@ type UserAdd struct {
 	// Token is made by the node if it is absent. A client that makes the token can repeat the
 	// request after a lost answer.
 	Token string `json:"token,omitzero"`
+	// Without an Expiry, the token never expires.
+	Expiry
 }
 
 // UserRules is the body of POST /v1/users/{name}/rules. Allow replaces all rules of the user.
@@ -40,10 +72,13 @@ type UserRules struct {
 
 // UserRotate is the body of POST /v1/users/{name}/rotate.
 type UserRotate struct {
-	// Now ends the former token at once. Otherwise it works until the next rotation.
+	// Now ends the former token at once. Otherwise it works for a week, or until the next rotation.
 	Now bool `json:"now,omitzero"`
 	// Token is as in UserAdd.
 	Token string `json:"token,omitzero"`
+	// Without an Expiry or Forever, the new token lasts as long as the one that it replaces was meant to.
+	Expiry
+	Forever bool `json:"forever,omitzero"`
 }
 
 // Credentials are all that a client needs. They are the answer to UserAdd and UserRotate, and the
@@ -56,6 +91,9 @@ type Credentials struct {
 	// CA has the certificates of the cluster's own authority, in PEM form. It is absent if the
 	// node has no certificate of that authority.
 	CA string `json:"ca,omitzero"`
+	// ExpiresAt is when Token expires, and FormerExpiresAt when the token before it does. Both only inform people.
+	ExpiresAt       time.Time `json:"expires_at,omitzero"`
+	FormerExpiresAt time.Time `json:"former_expires_at,omitzero"`
 }
 
 // Done is the answer to a change that has no result but a sentence for people.
@@ -83,6 +121,13 @@ type Permission struct {
 type Login struct {
 	Token string `json:"token,omitzero"`
 	Code  string `json:"code,omitzero"`
+}
+
+// SignedIn is the answer to POST /v1/login.
+type SignedIn struct {
+	Detail string `json:"detail"`
+	// PageKey is secret. The cookie counts only in requests that have it in HeaderPageKey.
+	PageKey string `json:"page_key"`
 }
 
 // LoginLink is the answer to POST /v1/login/link.

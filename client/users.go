@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"math"
@@ -21,14 +22,26 @@ func newToken() string {
 	return token
 }
 
-// UserAdd adds a user with rules such as "lock prod". Only the answer has the token.
+// UserAdd adds a user with rules such as "lock prod", whose token never expires. Only the answer has the token.
 func (c *Client) UserAdd(ctx context.Context, name string, allow ...string) (*api.Credentials, error) {
-	return post[api.Credentials](ctx, c, "/v1/users", api.UserAdd{Name: name, Allow: allow, Token: newToken()}, true, 0)
+	return c.UserAddWith(ctx, api.UserAdd{Name: name, Allow: allow})
 }
 
-// UserRotate gives a user a new token. The former one works until the next rotation, unless now is set.
+// UserAddWith is UserAdd with all fields of the request.
+func (c *Client) UserAddWith(ctx context.Context, r api.UserAdd) (*api.Credentials, error) {
+	r.Token = cmp.Or(r.Token, newToken())
+	return post[api.Credentials](ctx, c, "/v1/users", r, true, 0)
+}
+
+// UserRotate gives a user a new token. The former one works for a week or until the next rotation, unless now is set.
 func (c *Client) UserRotate(ctx context.Context, name string, now bool) (*api.Credentials, error) {
-	return post[api.Credentials](ctx, c, userPath(name)+"/rotate", api.UserRotate{Now: now, Token: newToken()}, true, 0)
+	return c.UserRotateWith(ctx, name, api.UserRotate{Now: now})
+}
+
+// UserRotateWith is UserRotate with all fields of the request.
+func (c *Client) UserRotateWith(ctx context.Context, name string, r api.UserRotate) (*api.Credentials, error) {
+	r.Token = cmp.Or(r.Token, newToken())
+	return post[api.Credentials](ctx, c, userPath(name)+"/rotate", r, true, 0)
 }
 
 // UserSet replaces all rules of a user.

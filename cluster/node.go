@@ -47,6 +47,7 @@ type Node struct {
 	// memory is the Memory that was measured last.
 	memory atomic.Int32
 
+	used   *usedTokens
 	events EventLog
 	// calls counts the calls of the API in progress.
 	calls waitgroup.Group
@@ -89,6 +90,7 @@ func Start(config Config) (*Node, error) {
 	n.env.Loop(n.monitor)
 	n.env.Loop(n.watchLeader)
 	n.env.Loop(n.watchMemory)
+	n.env.Loop(n.reportUses)
 	n.env.Loop(func() { n.tables.Run(n.leadership.ResignTo) })
 	if reporter, ok := config.Link.(StopReporter); ok {
 		n.env.Loop(func() { n.replica.WatchStops(reporter.Stopped()) })
@@ -104,6 +106,7 @@ func newNode(config Config) *Node {
 	}
 	r := replica.New(e)
 	n := &Node{config: config, env: e, replica: r, server: rpc.NewServer(e), tracker: batcher.NewTracker()}
+	n.used = newUsedTokens()
 	n.peers = rpc.NewClient(e, config.Link, r)
 	n.tables = compare.New(e, r, n.peers, n.server, config.DataDir)
 	n.leadership = leader.New(e, r, n.server, leader.Config{

@@ -1,8 +1,6 @@
 package fsm
 
 import (
-	"hash/fnv"
-
 	"lockd/fsm/access"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -36,6 +34,9 @@ func accessCommandFields(c *coder, x *access.Command) {
 	operation(c, 4, &x.Op, rotateTokenFields)
 	operation(c, 5, &x.Op, func(c *coder, x *access.RemoveUser) { text(c, 1, &x.Name) })
 	operation(c, 6, &x.Op, func(*coder, *access.CloseAccess) {})
+	operation(c, 7, &x.Op, func(c *coder, x *access.ExpireTokens) { messages(c, 1, &x.Tokens, tokenFields) })
+	operation(c, 8, &x.Op, func(c *coder, x *access.NoteUse) { messages(c, 1, &x.Tokens, tokenFields) })
+	operation(c, 9, &x.Op, signOutFields)
 	c.requireOperation(before, x.Op != nil)
 }
 
@@ -43,6 +44,7 @@ func addUserFields(c *coder, x *access.AddUser) {
 	text(c, 1, &x.Name)
 	tokenHash(c, 2, &x.Token)
 	ruleList(c, 3, &x.Rules)
+	integer(c, 4, &x.Until)
 }
 
 func setRulesFields(c *coder, x *access.SetRules) {
@@ -54,6 +56,18 @@ func rotateTokenFields(c *coder, x *access.RotateToken) {
 	text(c, 1, &x.Name)
 	tokenHash(c, 2, &x.Token)
 	boolean(c, 3, &x.Now)
+	integer(c, 4, &x.Until)
+	boolean(c, 5, &x.Forever)
+}
+
+func tokenFields(c *coder, x *access.Token) {
+	text(c, 1, &x.User)
+	integer(c, 2, &x.Serial)
+}
+
+func signOutFields(c *coder, x *access.SignOut) {
+	text(c, 1, &x.User)
+	integer(c, 2, &x.SignIn)
 }
 
 func ruleList(c *coder, num protowire.Number, x *access.Rules) {
@@ -98,19 +112,14 @@ func userFields(c *coder, x *access.User) {
 	tokenHash(c, 4, &x.Former)
 	ruleList(c, 5, &x.Rules)
 	integer(c, 6, &x.Serial)
+	message(c, 7, &x.Life, lifeFields)
+	message(c, 8, &x.FormerLife, lifeFields)
+	integers(c, 9, &x.SignedOut)
 }
 
-// hashAccess returns a hash of all that the registry has, 0 if it is that of a new cluster.
-func hashAccess(r *access.Registry) uint64 {
-	header := r.Header()
-	if header == access.Open().Header() {
-		return 0
-	}
-	sum, record := fnv.New64a(), encode(nil, &header, accessHeaderFields)
-	_, _ = sum.Write(record) // never fails
-	for u := range r.All() {
-		record = encode(record[:0], u, userFields)
-		_, _ = sum.Write(record)
-	}
-	return sum.Sum64()
+func lifeFields(c *coder, x *access.Life) {
+	integer(c, 1, &x.Made)
+	integer(c, 2, &x.Until)
+	integer(c, 3, &x.Used)
+	boolean(c, 4, &x.Expired)
 }

@@ -20,6 +20,8 @@ func TestEveryFieldOfAnAccessMessageSurvivesEncoding(t *testing.T) {
 	checkRoundTrip(t, "rotate_token", rotateTokenFields)
 	checkRoundTrip(t, "access_result", accessResultFields)
 	checkRoundTrip(t, "access_header", accessHeaderFields)
+	checkRoundTrip(t, "sign_out", signOutFields)
+	checkRoundTrip(t, "token", tokenFields)
 	checkRoundTrip(t, "user", userFields)
 }
 
@@ -50,6 +52,12 @@ func sampleAccessOps(t testing.TB) map[string]*access.Command {
 		"rotate_token": {Caller: root, Op: &access.RotateToken{Name: "ci", Token: sampleToken(2), Now: true}},
 		"remove_user":  {Caller: root, Op: &access.RemoveUser{Name: "ci"}},
 		"close":        {Caller: root, Op: &access.CloseAccess{}},
+
+		"level6_add_user":     {Op: &access.AddUser{Name: "ci", Token: sampleToken(1), Until: 1 << 40}},
+		"level6_rotate_token": {Op: &access.RotateToken{Name: "ci", Token: sampleToken(2), Until: 1 << 40, Forever: true}},
+		"level6_expire":       {Op: &access.ExpireTokens{Tokens: []access.Token{{User: "ci#1", Serial: 2}, {User: "a#2"}}}},
+		"level6_use":          {Op: &access.NoteUse{Tokens: []access.Token{{User: "ci#1", Serial: 2}}}},
+		"level6_sign_out":     {Op: &access.SignOut{User: "ci#1", SignIn: 1 << 40}},
 	}
 }
 
@@ -75,6 +83,10 @@ func TestEncodingsOfAccessEqualTheGoldenFiles(t *testing.T) {
 	checkGolden(t, "access_user", encode(nil, &access.User{
 		Name: "ci", Number: 300, Token: sampleToken(1), Former: sampleToken(2), Rules: sampleRules(t),
 	}, userFields))
+	checkGolden(t, "access_level6_user", encode(nil, &access.User{
+		Name: "ci", Life: access.Life{Made: 1, Until: 2, Used: 3}, FormerLife: access.Life{Until: 4, Expired: true},
+		SignedOut: []access.SignIn{5, 6},
+	}, userFields))
 }
 
 func TestUnreadableAccessOperationsAreRefused(t *testing.T) {
@@ -88,7 +100,7 @@ func TestUnreadableAccessOperationsAreRefused(t *testing.T) {
 		"nothing":                        {nil, ErrMalformed},
 		"no operation":                   {[]byte{version}, ErrMalformed},
 		"newer version":                  {[]byte{version + 1}, ErrNewer},
-		"newer operation":                {field(7), ErrNewer},
+		"newer operation":                {field(10), ErrNewer},
 		"a newer verb":                   {field(3, 2<<3|2, 2, 1<<3, 5), ErrNewer},
 		"a hash that is too short":       {field(2, 2<<3|2, 1, 7), ErrMalformed},
 		"a hash of 33 bytes":             {field(2, append([]byte{2<<3 | 2, 33}, strings.Repeat("x", 33)...)...), ErrMalformed},
@@ -104,8 +116,8 @@ func TestEveryChangeOfAccessChangesTheHash(t *testing.T) {
 	ops := sampleAccessOps(t)
 	r, seen := access.Open(), []uint64{0}
 	for _, name := range []string{"add_user", "close", "rotate_token", "remove_user"} {
-		r, _ = r.Apply(ops[name])
-		hash := hashAccess(r)
+		r, _ = r.Apply(ops[name], access.Moment{Level: 5})
+		hash := hashAccess(r, 5)
 		if slices.Contains(seen, hash) {
 			t.Errorf("%s does not change the hash", name)
 		}

@@ -47,6 +47,8 @@ type Applied struct {
 	// MemberChange and AccessChange are the operations that have changed the two registries, or nil.
 	MemberChange membership.Op
 	AccessChange *access.Command
+	// UsersChanged says that FSM.Users has changed. Unlike AccessChange, it includes what changes no right.
+	UsersChanged bool
 	// LastChange counts the changes since the cluster was founded, those of this entry included: each
 	// MemberChange, AccessChange, note and event. A record of the changes finds its gaps by it.
 	LastChange uint64
@@ -61,6 +63,7 @@ type Applied struct {
 type lockTable interface {
 	ApplyEntry(commands []*gate.Command, now gate.Wall) []gate.Outcome
 	SetPolicy(policy gate.Policy, now gate.Wall) gate.Outcome
+	ReplacePolicy(policy gate.Policy)
 	RaiseCounters(floor uint64)
 	JumpAndFreeze(jump uint64) error
 	Counters() gate.Counters
@@ -137,7 +140,13 @@ func (f *FSM) Apply(entry *raft.Log) any {
 	}
 
 	f.mu.Lock() // no deferred Unlock: a panic must leave it locked
+	levelBefore := f.table.Counters().Level()
 	done.Outcomes = f.table.ApplyEntry(e.commands, e.time)
+	done.Level = f.table.Counters().Level()
+	if levelBefore < access.LifeLevel && done.Level >= access.LifeLevel {
+		users := f.Users().AtLifeLevel(e.time)
+		f.setUsers(users, hashAccess(users, done.Level), done)
+	}
 	if e.members != nil {
 		f.applyMembers(e.members, done)
 	}
@@ -147,7 +156,7 @@ func (f *FSM) Apply(entry *raft.Log) any {
 	for i := range done.Outcomes {
 		f.changes += uint64(len(done.Outcomes[i].Notes) + len(done.Outcomes[i].Events))
 	}
-	done.LastChange, done.Level = f.changes, f.table.Counters().Level()
+	done.LastChange = f.changes
 	done.ClockSteps = f.table.Counters().ClockSteps
 	f.view = nil
 	f.advance(entry.Index)
@@ -168,16 +177,28 @@ func (f *FSM) applyMembers(op membership.Op, done *Applied) {
 }
 
 func (f *FSM) applyAccess(cmd *access.Command, done *Applied) {
-	users, result := f.Users().Apply(cmd)
+	users, result := f.Users().Apply(cmd, access.Moment{Now: done.Time, Level: done.Level})
 	if done.Access = &result; result.Code != access.Accepted {
 		return
 	}
-	if hash := hashAccess(users); hash != f.usersHash {
-		f.users.Store(users)
-		f.usersHash, done.AccessChange = hash, cmd
+	hash := rehashAccess(f.usersHash, f.Users(), users, done.Level)
+	if hash == f.usersHash {
+		return
+	}
+	f.setUsers(users, hash, done)
+	switch cmd.Op.(type) {
+	case *access.NoteUse, *access.SignOut: // the waiting requests need no new look, and the audit log no line
+	default:
+		done.AccessChange = cmd
 		f.changes++
 		done.Outcomes = append(done.Outcomes, f.table.SetPolicy(users, done.Time))
 	}
+}
+
+func (f *FSM) setUsers(users *access.Registry, hash uint64, done *Applied) {
+	f.users.Store(users)
+	f.table.ReplacePolicy(users)
+	f.usersHash, done.UsersChanged = hash, true
 }
 
 // decodedEntry is the content of a log entry. members and access may be nil.
@@ -352,7 +373,7 @@ func (f *FSM) Restore(from io.ReadCloser) error {
 	f.table, f.view, f.members, f.membersHash = read.table, nil, read.members, hashMembers(read.members)
 	f.configuration, f.hashes = read.header.Configuration, newHashLog()
 	f.users.Store(read.users)
-	f.usersHash, f.changes = hashAccess(read.users), read.header.Changes
+	f.usersHash, f.changes = hashAccess(read.users, f.table.Counters().Level()), read.header.Changes
 	f.advance(read.header.Index)
 	f.mu.Unlock()
 	f.config.Logger.Info("table restored from snapshot", "index", read.header.Index)

@@ -35,7 +35,7 @@ func TestEachLevelBehavesAsItsGoldenFileSays(t *testing.T) {
 func TestFieldsAndLimitsAreThoseOfTheHighestLevelsGoldenFile(t *testing.T) {
 	var lines []string
 	for _, name := range []string{
-		"messages.go", "members.go", "access.go",
+		"messages.go", "members.go", "access.go", "access/limits.go",
 		"../gate/limits.go", "../gate/budget.go", "../gate/budget_search.go", "../gate/behaviour.go",
 	} {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)

@@ -82,6 +82,10 @@ func (t *Table) SetPolicy(p Policy, now Wall) Outcome {
 	return t.out
 }
 
+// ReplacePolicy replaces the policy without a look at the waiting requests. Unless p allows the same as the
+// last policy, SetPolicy must follow.
+func (t *Table) ReplacePolicy(p Policy) { t.policy = p }
+
 // recheckAllLater leaves a task that wakes every request, unless one is still to begin.
 func (t *Table) recheckAllLater() {
 	if t.fullRechecks == 0 {

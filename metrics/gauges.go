@@ -66,6 +66,15 @@ func timestamp(at time.Time, otherwise float64) float64 {
 	return float64(at.Unix())
 }
 
+func (g *Gauges) nextTokenExpiry(now gate.Wall) float64 {
+	for _, e := range g.Node.Users().Expiries(now) {
+		if e.IsInUse {
+			return float64(e.At / 1000)
+		}
+	}
+	return math.Inf(1)
+}
+
 // Collect implements prometheus.Collector.
 func (g *Gauges) Collect(to chan<- prometheus.Metric) {
 	health := g.Node.Health()
@@ -89,6 +98,8 @@ func (g *Gauges) collectTable(to collection) {
 	extremes, groups := g.scan(view)
 	now := gate.Wall(g.Node.Now().UnixMilli())
 	collectResources(to, countResources(view, groups, now), now)
+	to.gauge("lockd_token_expiry_timestamp_seconds", g.nextTokenExpiry(now),
+		"When the next API token that is in use expires, or +Inf. Worry a week before.")
 	age := func(at gate.Wall) float64 { return ageSeconds(at, now) }
 	to.gauge("lockd_table_highest_token", float64(view.Counters().Token), "The highest token granted.")
 	to.gauge("lockd_backup_timestamp_seconds", float64(view.Counters().BackupAt/1000), "When the last backup was saved, or 0. Worry if it is older than you can afford to lose.")

@@ -27,7 +27,8 @@ its disk has stalled; a member has no vote, or is joining or leaving; the
 nodes differ in version, timing, cluster keys or clock; clients cannot use a node; your
 addresses are out of date; an upgrade is not finished; the last backup is too old; or the node
 that was asked has not caught up since it started. Also a node that would not start again, has
-stopped a task such as its audit log, or is contacted by members of another cluster.
+stopped a task such as its audit log, or is contacted by members of another cluster, and an
+API token that is in use and expires within a week.
 A cluster of one member is OK, unless you ask for more with --voters.
 Either, by thresholds: how far a node lags behind, how long ago it heard from the leader,
 how much of its disk is free, and how long an fsync, a round trip and the read take. A slow

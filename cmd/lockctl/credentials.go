@@ -116,9 +116,10 @@ func (a *app) accessWith(ctx context.Context, cluster *client.Client, path strin
 	return user.Access(ctx)
 }
 
-// isAdded reports whether an earlier "user add" has done the same. It returns an error if only the rules differ.
-func (a *app) isAdded(ctx context.Context, r *request, rules []string) (bool, error) {
-	name, path := r.args[0], credentialsPath(r)
+// isAdded reports whether an earlier "user add" has done the same. It returns an error if only the rules or the
+// expiry differ.
+func (a *app) isAdded(ctx context.Context, r *request, ask api.UserAdd) (bool, error) {
+	name, path := ask.Name, credentialsPath(r)
 	if content, err := credentials.ReadFile(path); err != nil || content.User != name {
 		return false, nil
 	}
@@ -128,10 +129,13 @@ func (a *app) isAdded(ctx context.Context, r *request, rules []string) (bool, er
 			"Nothing was changed: name a new file with --file", path))
 	case err != nil || got.User != name:
 		return false, err
-	case !advice.SameRules(got.Allow, rules):
+	case !advice.SameRules(got.Allow, ask.Allow):
 		return false, exit.With(exit.Refused, fmt.Errorf("the user %s already exists, with different rules: %s. "+
 			"Nothing was changed: `lockctl user set %[1]s` changes them",
 			name, cmp.Or(strings.Join(got.Allow, "; "), "none")))
+	}
+	if err := checkSameExpiry(ctx, r, ask); err != nil {
+		return false, err
 	}
 	a.out.Say("the user %s already exists, with these rules and the credentials in %s. "+
 		"Nothing was changed", name, path)

@@ -198,13 +198,25 @@ func breaksTable(got *api.BreakList) *render.Table {
 
 // usersTable says under TOKENS how many of a user's tokens work.
 func usersTable(users ...api.User) *render.Table {
-	t := &render.Table{Columns: []string{"USER", "TOKENS", "ALLOW"}}
+	t := &render.Table{Columns: []string{
+		"USER", "TOKENS", "ALLOW", "CREATED", "EXPIRES", "LAST_USED", "FORMER_EXPIRES", "FORMER_LAST_USED",
+	}}
 	for _, u := range users {
-		tokens := 1
+		tokens := 0
+		if !u.Token.Expired {
+			tokens++
+		}
 		if u.FormerToken {
 			tokens++
 		}
-		t.Add(u.Name, tokens, strings.Join(u.Allow, "; "))
+		t.Add(u.Name, tokens, strings.Join(u.Allow, "; "),
+			render.Time(u.Token.CreatedAt), render.Time(u.Token.ExpiresAt), u.Token.LastUsedOn,
+			render.Time(u.Former.ExpiresAt), u.Former.LastUsedOn)
+		if u.Token.ExpiresAt.IsZero() {
+			t.Reword("EXPIRES", "never")
+		} else if u.Token.Expired {
+			t.Reword("EXPIRES", "expired "+render.Time(u.Token.ExpiresAt))
+		}
 	}
 	return t
 }

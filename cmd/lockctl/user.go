@@ -3,13 +3,9 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/pem"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -20,7 +16,6 @@ import (
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
-	"lockd/internal/textfile"
 )
 
 // ruleList is the value of --allow. Unlike a cli.StringSlice it leaves commas in names alone.
@@ -51,16 +46,19 @@ client needs: put its name or its content into LOCKD_CREDENTIALS. A repeat with 
 rules and the same file changes nothing, and succeeds.
 
   sudo lockctl user add ci --allow 'lock prod' --file ci.lockd
-  sudo lockctl user add ann --allow 'read *' --allow 'break staging'`,
-		Flags: []cli.Flag{allowFlag(&rules), fileFlag()},
+  sudo lockctl user add ann --allow 'read *' --allow 'break staging' --for 90d`,
+		Flags: append([]cli.Flag{allowFlag(&rules), fileFlag()}, expiryFlags("never")...),
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
-			if err := checkRules(r, rules); err != nil {
+			expiry, err := readExpiry(r.Context)
+			if err = cmp.Or(err, checkRules(r, rules)); err != nil {
 				return err
 			}
-			if isAdded, err := a.isAdded(ctx, r, rules); isAdded || err != nil {
+			ask := api.UserAdd{Name: r.args[0], Allow: rules, Expiry: expiry}
+			if isAdded, err := a.isAdded(ctx, r, ask); isAdded || err != nil {
 				return err
 			}
-			return a.writeCredentials(ctx, r, func() (*api.Credentials, error) { return r.cluster.UserAdd(ctx, r.args[0], rules...) })
+			_, err = a.writeCredentials(ctx, r, func() (*api.Credentials, error) { return r.cluster.UserAddWith(ctx, ask) })
+			return err
 		}),
 	}
 }
@@ -77,105 +75,53 @@ func credentialsPath(r *request) string { return cmp.Or(r.String("file"), r.args
 func (a *app) userRotate() *cli.Command {
 	return &cli.Command{
 		Name: "rotate", Usage: "give a user a new token and write a new credentials file", ArgsUsage: "NAME",
-		Description: `The former token works until the next rotation. Running clients use the new one as soon as
-their file has it. Locks and sessions stay. That next rotation needs --force while the
-cluster key is being rotated.
+		Description: `The former token works for a week, or until the next rotation. Running clients use the new one
+as soon as their file has it. Locks and sessions stay. That next rotation needs --force while
+the cluster key is being rotated.
 
   sudo lockctl user rotate ci --file new.lockd`,
-		Flags: []cli.Flag{
+		Flags: slices.Concat([]cli.Flag{
 			fileFlag(),
 			&cli.BoolFlag{Name: "now", Usage: "revoke all earlier tokens at once, including the one in use"},
 			&cli.BoolFlag{Name: "force", Usage: "revoke the former token although clients may still use it"},
-		},
-		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
-			mayHaveRotated := false
-			err := a.writeCredentials(ctx, r, func() (*api.Credentials, error) {
-				if !r.Bool("now") && !r.Bool("force") {
-					if err := a.checkRotation(ctx, r); err != nil {
-						return nil, err
-					}
-				}
-				issued, err := r.cluster.UserRotate(ctx, r.args[0], r.Bool("now"))
-				mayHaveRotated = err == nil || errors.Is(err, client.ErrOutcomeUnknown)
-				return issued, err
-			})
-			if err != nil && mayHaveRotated && !r.Bool("now") {
-				a.out.Say("warning: the new token is lost. The one in use still works, but if this rotation was "+
-					"applied, another rotation would revoke it at once. Repeat it only while no job of %s runs",
-					r.args[0])
-			}
-			return err
+		}, expiryFlags("as long as the last token"), []cli.Flag{
+			&cli.BoolFlag{Name: "forever", Usage: "never let the token expire, although the last one does"},
 		}),
+		Action: a.request(1, 1, a.rotate),
 	}
 }
 
-// writeCredentials creates the file before it calls issue, so that no token is lost for want of a file.
-func (a *app) writeCredentials(ctx context.Context, r *request, issue func() (*api.Credentials, error)) error {
-	path := credentialsPath(r)
-	if path == "-" {
-		return a.printCredentials(ctx, r, issue, a.out.Stdout)
-	}
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+func (a *app) rotate(ctx context.Context, r *request) error {
+	expiry, err := readExpiry(r.Context)
 	if err != nil {
-		return exit.With(exit.Refused, fmt.Errorf("%w. Nothing was changed: name a new file with --file", err))
-	}
-	if uid, err := strconv.Atoi(a.env.Get("SUDO_UID")); err == nil && os.Geteuid() == 0 {
-		_ = file.Chown(uid, -1) // otherwise it stays root's
-	}
-	if err := cmp.Or(a.printCredentials(ctx, r, issue, file), file.Sync(), file.Close()); err != nil {
-		_ = os.Remove(path) // it has nothing of use
 		return err
 	}
-	a.out.Say("wrote the credentials of %s. Keep them secret, and use them with LOCKD_CREDENTIALS=%s", r.args[0], render.Pasteable(path))
-	return nil
-}
-
-func (a *app) printCredentials(ctx context.Context, r *request, issue func() (*api.Credentials, error), to io.Writer) error {
-	if status, err := r.cluster.Status(ctx); err == nil {
-		for _, m := range status.Members {
-			if m.ClientURL == "" {
-				a.out.Say("%s does not answer, so the credentials will lack its address", m.ID)
+	ask := api.UserRotate{Now: r.Bool("now"), Expiry: expiry, Forever: r.Bool("forever")}
+	mayHaveRotated := false
+	issued, err := a.writeCredentials(ctx, r, func() (*api.Credentials, error) {
+		if !ask.Now && !r.Bool("force") {
+			if err := a.checkRotation(ctx, r); err != nil {
+				return nil, err
 			}
 		}
+		issued, err := r.cluster.UserRotateWith(ctx, r.args[0], ask)
+		mayHaveRotated = err == nil || errors.Is(err, client.ErrOutcomeUnknown)
+		return issued, err
+	})
+	switch {
+	case ask.Now:
+	case err == nil:
+		a.sayFormerExpiry(issued.FormerExpiresAt)
+	case mayHaveRotated:
+		a.out.Say("warning: the new token is lost. If this rotation was applied, the one in use works for a week at "+
+			"most, and another rotation revokes it at once. Repeat it while no job of %s runs", r.args[0])
 	}
-	credentials, err := issue()
-	if err != nil {
-		return err
-	}
-	if err := (client.Config{Addrs: credentials.Addresses, Credentials: "these"}).Validate(); err != nil {
-		a.out.Say("%v. Clients will need LOCKD_ADDR as well as these credentials, "+
-			"unless the nodes get an --advertise with https", err)
-	}
-	if credentials.CA == "" { // the nodes have certificates of another authority, which this call may know
-		credentials.CA = certificatesIn(cmp.Or(r.String("cacert"), a.env.Get("LOCKD_CACERT")))
-	} else if both := certificatesIn(r.String("cacert")); strings.Contains(both, credentials.CA) {
-		credentials.CA = both // the nodes are changing to or from a tls-cert
-	}
-	text, err := api.Marshal(credentials)
-	if err == nil {
-		_, err = to.Write(append(text, '\n'))
-	}
-	if err != nil {
-		return fmt.Errorf("%w. The token is lost: make another with \"lockctl user rotate %s\"", err, credentials.User)
-	}
-	a.warnOfUntrustedNodes(ctx, credentials)
-	return nil
-}
-
-// certificatesIn returns the certificates in a PEM file, without any keys beside them.
-func certificatesIn(file string) (certificates string) {
-	text, _ := textfile.ReadFile(file) // the client has read it before, if there is one
-	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
-		if block.Type == "CERTIFICATE" {
-			certificates += string(pem.EncodeToMemory(block))
-		}
-	}
-	return certificates
+	return err
 }
 
 func (a *app) userList() *cli.Command {
 	return &cli.Command{
-		Name: "list", Usage: "list the users with their rules", Description: "  sudo lockctl user list",
+		Name: "list", Usage: "list the users with their rules and the dates of their tokens", Description: "  sudo lockctl user list",
 		Action: a.request(0, 0, func(ctx context.Context, r *request) error {
 			got, err := r.cluster.UserList(ctx)
 			if err != nil {
@@ -188,7 +134,8 @@ func (a *app) userList() *cli.Command {
 
 func (a *app) userShow() *cli.Command {
 	return &cli.Command{
-		Name: "show", Usage: "show the rules of a user", ArgsUsage: "NAME", Description: "  sudo lockctl user show ci",
+		Name: "show", Usage: "show the rules of a user and the dates of the tokens", ArgsUsage: "NAME",
+		Description: "  sudo lockctl user show ci",
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
 			got, err := r.cluster.UserGet(ctx, r.args[0])
 			if err != nil {
@@ -222,19 +169,6 @@ can release them.
 				advice.SayLostRules(a.out, old, rules)
 			}
 			return a.printChange(got, err)
-		}),
-	}
-}
-
-func (a *app) userRemove() *cli.Command {
-	return &cli.Command{
-		Name: "remove", Usage: "remove a user", ArgsUsage: "NAME",
-		Description: `The user's tokens are revoked at once, so the sessions expire. Holds without a session stay until
-you break them. A user who is added again under this name is a new one.
-
-  sudo lockctl user remove ci`,
-		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
-			return a.printChange(r.cluster.UserRemove(ctx, r.args[0]))
 		}),
 	}
 }

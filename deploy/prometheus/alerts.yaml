@@ -182,6 +182,13 @@ groups:
         annotations:
           summary: The certificate of the client port expires within two weeks.
           runbook_url: docs/ALERTS.md#lockdcertificateexpires
+      - alert: LockdTokenExpires
+        expr: min by (job) (lockd_token_expiry_timestamp_seconds) - time() < 7 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: An API token that is in use expires within a week.
+          runbook_url: docs/ALERTS.md#lockdtokenexpires
       - alert: LockdRequestsFail
         expr: sum by (job, code) (rate(lockd_refusals_total{code=~"overloaded|internal"}[5m])) > 0
         for: 15m

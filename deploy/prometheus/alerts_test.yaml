@@ -20,6 +20,7 @@ tests:
       - {series: 'lockd_memory_short{job="lockd",instance="n1"}', values: '0x95'}
       - {series: 'lockd_snapshot_lag_entries{job="lockd",instance="n1"}', values: '32000x95'}
       - {series: 'lockd_certificate_expiry_timestamp_seconds{job="lockd",instance="n1"}', values: '7776000x95'}
+      - {series: 'lockd_token_expiry_timestamp_seconds{job="lockd",instance="n1"}', values: '691200x95'}
       - {series: 'lockd_refusals_total{job="lockd",instance="n1",code="occupied"}', values: '0+900x95'}
       - {series: 'lockd_refusals_total{job="lockd",instance="n1",code="no_leader"}', values: '0x10 40 80 120x80'}
       - {series: 'lockd_refusals_total{job="lockd",instance="n1",code="overloaded"}', values: '0x10 7x80'}
@@ -355,6 +356,14 @@ tests:
       - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
         eval_time: 90m
         exp_samples: [{labels: '{alertname="LockdCertificateExpires"}', value: 1}]
+  - name: An API token that is in use expires within a week
+    interval: 1m
+    input_series:
+      - {series: 'lockd_token_expiry_timestamp_seconds{job="lockd",instance="n1"}', values: '600000x95'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="LockdTokenExpires"}', value: 1}]
   - name: Requests are refused because of a cluster fault or limit
     interval: 1m
     input_series:

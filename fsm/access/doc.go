@@ -24,7 +24,8 @@
 //     its own name.
 //   - A user who is removed and added again is a new user, with another number.
 //
-// The package never sees a token, only its hash.
+// The package never sees a token, only its hash. It has no clock: a token expires when the leader's
+// ExpireTokens is applied, so the lock table treats that like any revocation.
 //
 // Names are made canonical by ParseRule, before an operation enters the log, because Unicode
 // tables change with the Go release. Registry.Apply compares bytes.

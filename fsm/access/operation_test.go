@@ -21,7 +21,7 @@ func mustApply(t testing.TB, r *Registry, ops ...Op) *Registry {
 	t.Helper()
 	for _, op := range ops {
 		header, users := r.header, slices.Clone(r.users)
-		after, result := r.Apply(&Command{Caller: gate.Caller{User: Root}, Op: op})
+		after, result := r.Apply(&Command{Caller: gate.Caller{User: Root}, Op: op}, Moment{Level: 5})
 		if result.Code != Accepted {
 			t.Fatalf("%T %+v: %+v", op, op, result)
 		}
@@ -36,7 +36,7 @@ func mustApply(t testing.TB, r *Registry, ops ...Op) *Registry {
 // wantRefused checks that a registry refuses an operation, does not change, and says part.
 func wantRefused(t *testing.T, what string, r *Registry, op Op, code Code, part string) {
 	t.Helper()
-	after, result := r.Apply(&Command{Caller: gate.Caller{User: Root}, Op: op})
+	after, result := r.Apply(&Command{Caller: gate.Caller{User: Root}, Op: op}, Moment{Level: 5})
 	if result.Code != code || !strings.Contains(result.Message, part) {
 		t.Errorf("%s: result is %+v, want code %d and %q", what, result, code, part)
 	}
@@ -162,7 +162,7 @@ func TestOnlyAnAdminWithAValidTokenChangesUsers(t *testing.T) {
 	for caller, want := range map[gate.Caller]Code{
 		{}: Unauthenticated, {User: ann}: Unauthenticated, {User: r.ByName("ci").ID()}: Forbidden, {User: ann, Serial: 1}: Accepted,
 	} {
-		if _, got := r.Apply(&Command{Caller: caller, Op: &RemoveUser{Name: "ci"}}); got.Code != want {
+		if _, got := r.Apply(&Command{Caller: caller, Op: &RemoveUser{Name: "ci"}}, Moment{Level: 5}); got.Code != want {
 			t.Errorf("%v: code %d, want %d", caller, got.Code, want)
 		}
 	}

@@ -28,11 +28,14 @@ type User struct {
 	// again does not own what the former one left behind.
 	Number uint64
 	// Token is the hash of the current token. Former is that of the token before it, which
-	// works until the next rotation.
-	Token, Former Hash
+	// works until it expires or until the next rotation.
+	Token, Former    Hash
+	Life, FormerLife Life
 	// Serial counts the rotations. It is the serial of Token; that of Former is one less.
 	Serial uint64
 	Rules  Rules
+	// SignedOut is sorted.
+	SignedOut []SignIn
 }
 
 // ID returns how the lock table knows the user.
@@ -51,8 +54,9 @@ type Header struct {
 type Registry struct {
 	header Header
 	// users are in the order of their numbers.
-	users   []*User
-	byID    map[gate.User]*User
+	users []*User
+	// places holds indexes of users. Registries with the same tokens share both maps.
+	places  map[gate.User]int
 	byToken map[Hash]gate.Caller
 }
 
@@ -71,16 +75,54 @@ func Of(view *gate.View) *Registry {
 func newRegistry(header Header, users []*User) *Registry {
 	r := &Registry{
 		header: header, users: users,
-		byID: make(map[gate.User]*User, len(users)), byToken: make(map[Hash]gate.Caller, len(users)),
+		places: make(map[gate.User]int, len(users)), byToken: make(map[Hash]gate.Caller, len(users)),
 	}
-	for _, u := range users {
+	for i, u := range users {
 		id := u.ID()
-		r.byID[id], r.byToken[u.Token] = u, gate.Caller{User: id, Serial: u.Serial}
+		r.places[id], r.byToken[u.Token] = i, gate.Caller{User: id, Serial: u.Serial}
 		if u.Former != (Hash{}) {
 			r.byToken[u.Former] = gate.Caller{User: id, Serial: u.Serial - 1}
 		}
 	}
 	return r
+}
+
+// clone returns a copy in which edit may change anything but a user's name, number and tokens.
+func (r *Registry) clone() *Registry {
+	after := *r
+	after.users = slices.Clone(r.users)
+	return &after
+}
+
+// edit replaces a user of a clone with a copy, and returns that.
+func (r *Registry) edit(id gate.User) *User {
+	changed := new(*r.byID(id))
+	r.users[r.places[id]] = changed
+	return changed
+}
+
+// byID returns nil if there is no such user.
+func (r *Registry) byID(id gate.User) *User {
+	if i, found := r.places[id]; found {
+		return r.users[i]
+	}
+	return nil
+}
+
+// ChangedSince returns the users of an earlier registry that r has replaced or removed, and those that are new in r.
+func (r *Registry) ChangedSince(earlier *Registry) (gone, come []*User) {
+	before, after := earlier.users, r.users
+	for len(before) > 0 && len(after) > 0 {
+		switch {
+		case before[0] == after[0]:
+			before, after = before[1:], after[1:]
+		case before[0].Number <= after[0].Number:
+			gone, before = append(gone, before[0]), before[1:]
+		default:
+			come, after = append(come, after[0]), after[1:]
+		}
+	}
+	return append(gone, before...), append(come, after...)
 }
 
 // Load returns a registry of what Header and All returned. It returns an error if that cannot
@@ -146,7 +188,8 @@ func (r *Registry) Header() Header { return r.header }
 // All returns the users in the order in which they were added.
 func (r *Registry) All() iter.Seq[*User] { return slices.Values(r.users) }
 
-// ByToken returns who calls with the token of that hash, if it is a current or former one.
+// ByToken returns who calls with the token of that hash, if it is a current or former one. It
+// may have expired.
 //
 // The look-up need not take constant time. Its duration can at most tell parts of stored hashes,
 // and no token can be found from its hash.
@@ -181,7 +224,7 @@ func (r *Registry) index(name string) int {
 // RulesOf returns the rules of a user, including gate.Nobody and Root. A user who was removed has
 // none.
 func (r *Registry) RulesOf(user gate.User) Rules {
-	if u := r.byID[user]; u != nil {
+	if u := r.byID(user); u != nil {
 		return u.Rules
 	}
 	if r.Accepts(gate.Caller{User: user}) {
@@ -192,8 +235,9 @@ func (r *Registry) RulesOf(user gate.User) Rules {
 
 // Accepts implements gate.Policy.
 func (r *Registry) Accepts(c gate.Caller) bool {
-	if u := r.byID[c.User]; u != nil {
-		return c.Serial == u.Serial || c.Serial+1 == u.Serial && u.Former != Hash{}
+	if u := r.byID(c.User); u != nil {
+		life := u.life(c.Serial)
+		return life != nil && !life.Expired
 	}
 	return c.User == Root || c.User == gate.Nobody && r.header.Open
 }

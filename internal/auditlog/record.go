@@ -71,11 +71,15 @@ type Record struct {
 	Expect api.Duration `json:"expect,omitzero"`
 
 	// Name is the user who was changed. Now says that a rotation has ended the former token.
-	Name   string   `json:"name,omitzero"`
-	Allow  []string `json:"allow,omitzero"`
-	Now    bool     `json:"now,omitzero"`
-	Member string   `json:"member,omitzero"`
-	Level  uint32   `json:"level,omitzero"`
+	Name  string   `json:"name,omitzero"`
+	Allow []string `json:"allow,omitzero"`
+	Now   bool     `json:"now,omitzero"`
+	// Until and Forever are the expiry that was asked for a new token.
+	Until   time.Time `json:"until,omitzero"`
+	Forever bool      `json:"forever,omitzero"`
+
+	Member string `json:"member,omitzero"`
+	Level  uint32 `json:"level,omitzero"`
 
 	// Cluster is set by the Log.
 	Cluster string `json:"cluster"`

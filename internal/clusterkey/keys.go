@@ -89,6 +89,15 @@ func (k *Keys) IDs() []string {
 	return ids
 }
 
+// SignInKeys returns the secret keys with which nodes sign the cookies of the web page, in the order of the keys.
+func (k *Keys) SignInKeys() [][]byte {
+	derived := make([][]byte, len(k.all))
+	for i, key := range k.all {
+		derived[i] = derive(key.secret, "sign-ins", sha256.Size)
+	}
+	return derived
+}
+
 // Text returns the keys as a key file has them, one on each line. It is secret.
 func (k *Keys) Text() []byte {
 	var text strings.Builder

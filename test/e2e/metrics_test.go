@@ -68,7 +68,7 @@ func TestMetricsSayWhatHappensAndAreDocumented(t *testing.T) {
 		`http_refused_total{limit="renewals"} 0`, "http_streams 0", "http_waiting 0", fmt.Sprint("level ", gate.MaxLevel), "memory_short 0", "session_expiries_total 1",
 		`snapshot_lag_entries \d`, "table_answers 0", "table_index [1-9].*", "table_overloads_total 0",
 		"tables_differ 0", "term [1-9]", "voters 3", fmt.Sprint("max_level ", gate.MaxLevel),
-		`disk_fsync_seconds .*[1-9].*`, "disk_stalled_seconds 0",
+		`disk_fsync_seconds .*[1-9].*`, "disk_stalled_seconds 0", `token_expiry_timestamp_seconds \+Inf`,
 		`peer_round_trip_seconds{member="`+followers[0].Name+`"} .*[1-9].*`)
 	if strings.Contains(metrics, "secret") {
 		t.Error("the metrics have the name of a lock")

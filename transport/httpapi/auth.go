@@ -2,9 +2,11 @@ package httpapi
 
 import (
 	"cmp"
+	"fmt"
 	"net/http"
 	"strings"
 	"sync"
+	"time"
 
 	"lockd/api"
 	"lockd/fsm/access"
@@ -13,6 +15,7 @@ import (
 	"lockd/transport/httpapi/internal/admission"
 	"lockd/transport/httpapi/internal/operation"
 	"lockd/transport/httpapi/internal/problem"
+	"lockd/transport/httpapi/internal/signin"
 )
 
 // right is what a route needs of its caller (rule 16). This node finds out who the caller is. For
@@ -68,10 +71,15 @@ func (a *authenticator) admit(x *exchange, need right) *api.Problem {
 // authenticate finds the user of the request's token.
 func (a *authenticator) authenticate(x *exchange, need right) *api.Problem {
 	token := tokenOf(x.r)
-	if !strings.HasPrefix(token, usertoken.Prefix) {
-		token = cmp.Or(a.cookieToken(x), token)
-	}
 	if !strings.HasPrefix(token, usertoken.Prefix) { // any other token may be meant for a proxy
+		if x.ticket = a.ticketOf(x); x.ticket != nil {
+			return a.check(x, func(users *access.Registry) *api.Problem {
+				if p := a.checkTicket(users, x.ticket); p != nil {
+					return p
+				}
+				return a.accept(x, users, x.ticket.Token)
+			})
+		}
 		switch isOpen := !a.RequireToken && a.Node.Users().Accepts(gate.Caller{}); {
 		// In an open cluster, a run is the same through the socket and through the port.
 		case admission.IsLocal(x.r) && (!isOpen || need == admin || need == viaSocket):
@@ -80,7 +88,7 @@ func (a *authenticator) authenticate(x *exchange, need right) *api.Problem {
 		case isOpen:
 			return nil
 		case token == "":
-			return problem.Unauthenticated(gate.Nobody)
+			return problem.NoToken()
 		}
 	}
 	return a.identify(x, token)
@@ -98,10 +106,23 @@ func (a *authenticator) identify(x *exchange, token string) *api.Problem {
 			x.formerUser = a.owners.of(hash)
 			return problem.UnknownToken()
 		}
-		x.who.User, x.who.Serial = caller.User, caller.Serial
-		return nil
+		return a.accept(x, users, access.TokenOf(caller))
 	})
 }
+
+// accept makes the user of a token the caller, if the token is still valid.
+func (a *authenticator) accept(x *exchange, users *access.Registry, token access.Token) *api.Problem {
+	caller := gate.Caller{User: token.User, Serial: token.Serial}
+	if now := a.now(); !users.Accepts(caller) || users.LifeOf(token).HasExpired(now) {
+		x.formerUser = token.User
+		return problem.Unauthenticated(users, caller, now)
+	}
+	x.who.User, x.who.Serial = token.User, token.Serial
+	a.Node.NoteUse(caller)
+	return nil
+}
+
+func (a *authenticator) now() gate.Wall { return gate.Wall(a.Clock().UnixMilli()) }
 
 // tokenOf returns the bearer token (RFC 6750) or the Basic password (RFC 7617), or "".
 func tokenOf(r *http.Request) string {
@@ -157,12 +178,16 @@ func (a *authenticator) onceCaughtUp(serve handler) handler {
 	}
 }
 
-// watchAccess calls revoke when the registry no longer allows a request that lasts. The caller must
-// call stop.
-func (a *authenticator) watchAccess(allowed accessCheck, revoke func(*api.Problem)) (stop func()) {
+// watchAccess calls revoke when the registry no longer allows a request that lasts. Until then, it counts as a use of
+// the token. The caller must call stop.
+func (a *authenticator) watchAccess(who gate.Caller, allowed accessCheck, revoke func(*api.Problem)) (stop func()) {
 	stopped := make(chan struct{})
 	var watching sync.WaitGroup
 	watching.Go(func() {
+		var tick <-chan time.Time
+		if who.User != gate.Nobody {
+			tick = time.Tick(accessCheckInterval)
+		}
 		for {
 			changed := a.Node.UsersChanged()
 			if p := allowed(a.Node.Users()); p != nil {
@@ -171,6 +196,8 @@ func (a *authenticator) watchAccess(allowed accessCheck, revoke func(*api.Proble
 			}
 			select {
 			case <-changed:
+			case <-tick:
+				a.Node.NoteUse(who)
 			case <-stopped:
 				return
 			}
@@ -188,16 +215,30 @@ func notLocal(socket string) *api.Problem {
 			"use lockctl with --addr unix:"+cmp.Or(socket, "PATH"))
 }
 
-// cookieName is the same on each node, because any of them may be behind a balancer. Clusters may share
-// a host, and cookies ignore ports.
-func (a *authenticator) cookieName() string { return "lockd_" + a.ClusterID }
+func (a *authenticator) cookies() signin.Cookies {
+	return signin.Cookies{Cluster: a.ClusterID, Keys: a.SignInKeys}
+}
 
-// cookieToken returns the token that the node's own page has sent, or "". SameSite does not keep out a
-// page on another port of the same host.
-func (a *authenticator) cookieToken(x *exchange) string {
-	cookie, err := x.r.Cookie(a.cookieName())
-	if err != nil || !sameOrigin(x.r) {
-		return ""
+// ticketOf returns the sign-in that the node's own page has sent, or nil. The page opens no stream, which would not
+// notice the end of a sign-in.
+func (a *authenticator) ticketOf(x *exchange) *signin.Ticket {
+	ticket, found := a.cookies().Read(x.r)
+	if !found || !sameOrigin(x.r) || x.route == "GET /v1/stream" {
+		return nil
 	}
-	return cookie.Value
+	return new(ticket)
+}
+
+// checkTicket returns the problem of a sign-in that has ended. t may be nil.
+func (a *authenticator) checkTicket(users *access.Registry, t *signin.Ticket) *api.Problem {
+	switch {
+	case t == nil:
+		return nil
+	case t.Until <= a.now():
+		return api.NewProblem(api.CodeUnauthenticated,
+			fmt.Sprintf("a sign-in lasts %v hours, and this one has expired; sign in again", signin.Lasts.Hours()))
+	case users.IsSignedOut(t.Token.User, t.ID()):
+		return api.NewProblem(api.CodeUnauthenticated, "you have signed out; sign in again")
+	}
+	return nil
 }

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"net/netip"
 	"time"
@@ -49,6 +50,10 @@ type Node interface {
 	// Users is the node's own registry of users, and UsersChanged is closed at its next change.
 	Users() *access.Registry
 	UsersChanged() <-chan struct{}
+	// NoteUse records that a caller has used its API token. It must not block.
+	NoteUse(caller gate.Caller)
+	// Level returns the level that the log has reached, as far as this node has applied it.
+	Level() uint32
 	// CatchUp returns when the node has applied all that the leader had.
 	CatchUp(ctx context.Context) error
 	// ChangeUsers applies a command for the registry of users.
@@ -82,8 +87,10 @@ type Config struct {
 	NodeName string
 	// ClientURL is where clients reach this node.
 	ClientURL string
-	// ClusterID and Version describe backups. ClusterID also names the page's cookie.
+	// ClusterID and Version describe backups. A sign-in to the page is bound to ClusterID, too.
 	ClusterID, Version string
+	// SignInKeys returns the secret keys for the page's cookies, which all nodes must share. The first one signs.
+	SignInKeys func() [][]byte
 	// Restart has the process stop gracefully and start again. It must not block, and may be nil.
 	Restart func()
 	// IsContested reports whether the cluster is not yet thawed, and another one has called it. The server then
@@ -135,8 +142,9 @@ type Proxies []netip.Prefix
 
 // DefaultConfig returns a Config that lacks only Node and NodeName.
 func DefaultConfig() Config {
+	signInKeys := [][]byte{[]byte(rand.Text())}
 	return Config{
-		Logger: hclog.NewNullLogger(), Clock: time.Now,
+		Logger: hclog.NewNullLogger(), Clock: time.Now, SignInKeys: func() [][]byte { return signInKeys },
 		Registry: prometheus.NewRegistry(), Heartbeat: eventHeartbeat,
 		MaxConnections: MaxConnections, Activity: func() api.Activity { return api.Activity{} },
 	}
@@ -152,8 +160,8 @@ func (c Config) Validate() error {
 		return errors.Join(ErrBadConfig, errors.New("no Node"))
 	case c.NodeName == "":
 		return errors.Join(ErrBadConfig, errors.New("no NodeName"))
-	case c.Logger == nil || c.Clock == nil || c.Registry == nil || c.Activity == nil:
-		return errors.Join(ErrBadConfig, errors.New("no Logger, Clock, Registry or Activity"))
+	case c.Logger == nil || c.Clock == nil || c.Registry == nil || c.Activity == nil || c.SignInKeys == nil:
+		return errors.Join(ErrBadConfig, errors.New("no Logger, Clock, Registry, Activity or SignInKeys"))
 	case (c.Socket != "" || c.OwnAuthority) && c.Membership == nil:
 		return errors.Join(ErrBadConfig, errors.New("no Membership"))
 	case c.Heartbeat <= 0:

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -146,7 +147,11 @@ func (s *eventStream) run(subscription *cluster.Subscription) {
 	ctx, cancel := context.WithCancelCause(s.x.r.Context())
 	defer cancel(nil)
 	defer context.AfterFunc(s.handler.draining, func() { cancel(nil) })()
-	defer s.handler.auth.watchAccess(s.filter.check, func(p *api.Problem) { cancel(p) })()
+	auth := s.handler.auth
+	allowed := func(users *access.Registry) *api.Problem {
+		return cmp.Or(s.filter.check(users), auth.checkTicket(users, s.x.ticket))
+	}
+	defer auth.watchAccess(s.filter.caller, allowed, func(p *api.Problem) { cancel(p) })()
 	for more := s.write([]byte(": lockd\n\n")); more && ctx.Err() == nil; {
 		more = s.next(ctx, subscription)
 	}

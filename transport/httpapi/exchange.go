@@ -14,6 +14,7 @@ import (
 	"lockd/gate"
 	"lockd/transport/httpapi/internal/admission"
 	"lockd/transport/httpapi/internal/operation"
+	"lockd/transport/httpapi/internal/signin"
 )
 
 // exchange is one HTTP request and its answer. Only the handler's goroutine uses it.
@@ -24,6 +25,8 @@ type exchange struct {
 	who   admission.Client
 	// formerUser had the revoked API token of the request, if the node knows that. It is only logged.
 	formerUser gate.User
+	// ticket is nil unless the caller was identified by a sign-in to the web page.
+	ticket *signin.Ticket
 	// route is the name of the request's route, for the metrics and the log.
 	route string
 	// status is zero until the answer has begun.

@@ -72,6 +72,13 @@ const (
 	maxLoggedHostBytes = 253
 	// loginCodeLasts is how long the code in a link to the web page works.
 	loginCodeLasts = time.Minute
+	// accessCheckInterval is how often a stream with a token counts as a use, and looks whether its sign-in has expired.
+	accessCheckInterval = time.Minute
+	// maxExpiringTokens bounds the tokens that the status lists, and tokenWarning is how long before its end one is listed.
+	maxExpiringTokens = 20
+	tokenWarning      = 7 * 24 * time.Hour
+	// maxTokenLife bounds the time after which a token may be set to expire.
+	maxTokenLife = 10 * 365 * 24 * time.Hour
 
 	// eventPause is how long an event stream collects events after it has sent some.
 	eventPause = 50 * time.Millisecond

@@ -2,7 +2,6 @@ package httpapi_test
 
 import (
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -217,46 +216,6 @@ func TestAnOverviewOfALargeTableHasWhatIsContendedOrNamed(t *testing.T) {
 		got := ci.overview("limit=1") + ", " + ci.overview("search=z") + ", " + h.user("ann", "read z").overview("")
 		if want := "30001+ y:1:1:0, 1+ z:1:0:0, 1 z:1:0:0"; got != want {
 			t.Errorf("got %s, want %s", got, want)
-		}
-	})
-}
-
-func TestACodeSignsInOnceAndForAMinute(t *testing.T) {
-	withClosed(t, func(t *testing.T, h *harness) {
-		ann := h.user("ann", "read *")
-		newLogin := func() string {
-			var link api.LoginLink
-			ann.post("/v1/login/link", "").is(200).read(&link)
-			return `{"code":"` + strings.TrimPrefix(link.URL, "http://example.com/#code=") + `"}`
-		}
-		login := newLogin()
-		time.Sleep(59 * time.Second)
-		if got, want := h.post("/v1/login", login).is(200).header.Get("Set-Cookie"), "lockd_c1="+ann.token+"; HttpOnly; SameSite=Strict"; got != want {
-			t.Errorf("the cookie is %q, want %q", got, want)
-		}
-		h.post("/v1/login", login).is(401)
-		login = newLogin()
-		time.Sleep(61 * time.Second)
-		h.post("/v1/login", login).is(401)
-		h.local(http.MethodPost, "/v1/login/link", "").is(403).shows("lockctl user add")
-	})
-}
-
-func TestTheCookieCountsForTheNodesOwnPageOnly(t *testing.T) {
-	withClosed(t, func(t *testing.T, h *harness) {
-		token := h.user("ann", "admin").token
-		ask := func(method, path, site string) *answer {
-			return h.call(t.Context(), method, path, "", "Cookie", "lockd_c1="+token, "Sec-Fetch-Site", site)
-		}
-		ask(http.MethodGet, "/v1/locks", "same-origin").is(200)
-		ask(http.MethodGet, "/v1/locks", "same-site").is(401)
-		ask(http.MethodDelete, "/v1/runs/r", "same-site").is(403)
-		ask(http.MethodPost, "/v1/login/link", "same-origin").shows(`"http://example.com/"`)
-		if cookie := h.post("https://n1/v1/login", `{"token":"`+token+`"}`).is(200).header.Get("Set-Cookie"); !strings.Contains(cookie, "; Secure") {
-			t.Errorf("over TLS the cookie is %q", cookie)
-		}
-		if policy := h.get("/").is(200).header.Get("Content-Security-Policy"); !strings.HasPrefix(policy, "default-src 'none'") {
-			t.Errorf("the policy is %q", policy)
 		}
 	})
 }

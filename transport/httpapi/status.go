@@ -136,6 +136,9 @@ func (h *statusHandler) serveStatus(x *exchange, _ *request) *api.Problem {
 	if at := known.Counters.BackupAt; at != 0 {
 		status.BackupAt = readmodel.WallTime(at)
 	}
+	if !known.CatchingUp {
+		status.ExpiringTokens = expiringTokens(h.Node.Users(), x.who.User, h.Clock())
+	}
 	if known.LeaderID != "" {
 		status.Leader = &api.LeaderRef{ID: memberid.Display(known.LeaderID), ClientURL: known.LeaderClientURL}
 	}

@@ -30,7 +30,7 @@ func (s *Server) openStream(x *exchange, _ *request) *api.Problem {
 // watchStreamCaller calls revoked when the API token of a stream is no longer valid. The caller must call stop.
 func (s *Server) watchStreamCaller(who *admission.Client, revoked func()) (stop func()) {
 	isValid := func(users *access.Registry) *api.Problem { return problem.CheckCaller(users, who.Caller) }
-	return s.auth.watchAccess(isValid, func(p *api.Problem) {
+	return s.auth.watchAccess(who.Caller, isValid, func(p *api.Problem) {
 		revoked()
 		s.denials.record(*who, "GET /v1/stream", operation.Refusal(p))
 	})

@@ -59,15 +59,21 @@ func (h *userHandler) addUser(x *exchange, r *request) *api.Problem {
 	r.read(&b)
 	r.checkText("name", b.Name, access.MaxNameBytes)
 	token, hash := r.newToken(b.Token)
-	return h.issueToken(x, r, &access.AddUser{Name: b.Name, Token: hash, Rules: r.rules(b.Allow)}, b.Name, token)
+	op := &access.AddUser{Name: b.Name, Token: hash, Rules: r.rules(b.Allow), Until: r.expiry(b.Expiry, h.Clock())}
+	return h.issueToken(x, r, op, b.Name, token)
 }
 
 func (h *userHandler) rotateToken(x *exchange, r *request) *api.Problem {
 	var b api.UserRotate
 	r.readOptional(&b)
 	token, hash := r.newToken(b.Token)
-	name := r.userArg()
-	return h.issueToken(x, r, &access.RotateToken{Name: name, Token: hash, Now: b.Now}, name, token)
+	op := &access.RotateToken{
+		Name: r.userArg(), Token: hash, Now: b.Now, Until: r.expiry(b.Expiry, h.Clock()), Forever: b.Forever,
+	}
+	if op.Forever && op.Until != 0 {
+		r.refuseField("forever", "contradicts for and until; send one of the three")
+	}
+	return h.issueToken(x, r, op, op.Name, token)
 }
 
 func (h *userHandler) setRules(x *exchange, r *request) *api.Problem {
@@ -142,7 +148,7 @@ func (h *userHandler) changeUsers(x *exchange, r *request, op access.Op) (string
 		_ = h.Node.CatchUp(x.r.Context()) // so that the next request here finds the change; it is made anyway
 		return result.Message, nil
 	case result.Code == access.Unauthenticated:
-		return "", problem.Unauthenticated(x.who.User)
+		return "", problem.Unauthenticated(h.Node.Users(), x.who.Caller, 0)
 	case result.Code == access.Forbidden:
 		return "", problem.Forbidden(x.who.User, access.Admin, gate.Name{})
 	case result.Code == access.Invalid:
@@ -160,6 +166,10 @@ func (h *userHandler) issueToken(x *exchange, r *request, op access.Op, user, to
 		return p
 	}
 	credentials := api.Credentials{User: user, Token: token}
+	if u := h.Node.Users().ByName(user); u != nil {
+		credentials.ExpiresAt = readmodel.DescribeLife(u.Life).ExpiresAt
+		credentials.FormerExpiresAt = readmodel.DescribeLife(u.FormerLife).ExpiresAt
+	}
 	for _, m := range h.Node.Status(x.r.Context()).Members {
 		if m.ClientURL != "" {
 			credentials.Addresses = append(credentials.Addresses, m.ClientURL)

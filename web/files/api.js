@@ -2,12 +2,25 @@
 
 const timeoutMS = 8000;
 
+// The cookie of a sign-in counts only with its page key. Unlike a cookie, local storage belongs to one port.
+const keyName = `lockd page key ${location.pathname}`;
+export const keepPageKey = (key) => localStorage.setItem(keyName, key);
+export const forgetPageKey = () => localStorage.removeItem(keyName);
+
+export function signInHeaders() {
+  try {
+    return { "Lockd-Page-Key": localStorage.getItem(keyName) ?? "" };
+  } catch { // a browser that blocks storage can still show an open cluster
+    return {};
+  }
+}
+
 export async function send(method, path, body) {
   let response, answer;
   try {
     response = await fetch(`v1/${path}`, {
       method,
-      headers: body && { "Content-Type": "application/json" },
+      headers: { ...signInHeaders(), ...(body && { "Content-Type": "application/json" }) },
       body: body && JSON.stringify(body),
       signal: AbortSignal.timeout(timeoutMS),
     });

@@ -2,6 +2,8 @@
 // The tab that has a Web Lock reads the stream and tells the others. Events only say that something
 // has changed; the views then read the state again.
 
+import { signInHeaders } from "./api.js";
+
 const name = `lockd events ${location.pathname}`;
 // A node sends a heartbeat every 10 s.
 const silenceMS = 25000;
@@ -62,7 +64,7 @@ async function read(stop, tell) {
   stop.addEventListener("abort", abort, { signal: request.signal });
   let silence = setTimeout(abort, silenceMS);
   try {
-    const response = await fetch("v1/events", { signal: request.signal });
+    const response = await fetch("v1/events", { headers: signInHeaders(), signal: request.signal });
     if (!response.ok) return false;
     const reader = response.body.getReader();
     for (let second = 0, size = 0; size < floodBytes; ) {

@@ -1,7 +1,7 @@
 // Signs in, shows the views that the address names, and keeps them up to date.
 
 import { address, chosenName, link, linkToLock, linkToView } from "./address.js";
-import { get, send } from "./api.js";
+import { forgetPageKey, get, keepPageKey, send } from "./api.js";
 import { attention, troubledResources } from "./attention.js";
 import { cluster, linkToNode, nodesDown, quorum, withoutLeader } from "./cluster.js";
 import { byID, h, update } from "./dom.js";
@@ -192,8 +192,11 @@ async function askToSignIn(why) {
   Object.assign(state, { mustSignIn: true, access: null });
   for (const id of ["views", "health", "user", "banner", "attention", "list", "recent", "lock", "cluster"]) update(id);
   byID("action").close();
-  // The cookie may be that of an earlier cluster at this address, while this one is open.
-  if ((await fetch("v1/status", { credentials: "omit" }).catch(() => ({}))).ok) return signOut();
+  // An open cluster needs no sign-in.
+  if ((await fetch("v1/status", { credentials: "omit" }).catch(() => ({}))).ok) {
+    forgetPageKey();
+    return location.reload();
+  }
   update("login-error", why);
   showOnly(["login"]);
   byID("token").focus();
@@ -202,9 +205,10 @@ async function askToSignIn(why) {
 async function signIn(login) {
   try {
     if (!isSecureContext) throw new Error("A token must not travel over plain HTTP. Open this page with https.");
-    await send("POST", "login", login);
+    keepPageKey((await send("POST", "login", login)).page_key);
   } catch (error) {
-    return askToSignIn(error.message);
+    const isSignedIn = login.code && await get("access", { consistency: "stale" }).catch(() => false);
+    if (!isSignedIn) return askToSignIn(error.message);
   }
   forgetAll();
   state.mustSignIn = false;
@@ -212,9 +216,13 @@ async function signIn(login) {
   await navigate();
 }
 
+// signOut works without the node, too: the cookie is useless without the page key.
 async function signOut() {
-  await send("DELETE", "login");
-  location.reload();
+  const failure = await send("DELETE", "login").then(() => null, (error) => error);
+  forgetPageKey();
+  if (!failure) return location.reload();
+  state.round++;
+  await askToSignIn(`This browser is signed out, but the cluster could not record that. ${failure.message}`);
 }
 
 byID("login").onsubmit = (event) => {

@@ -132,6 +132,7 @@ func (l *Leadership) lead(t *Term) {
 		}
 	})
 	t.Go(t.reconcile)
+	t.Go(t.watchTokens)
 	t.timers.run(l.config.Tables, &l.continuations)
 }
 

@@ -45,3 +45,6 @@ const (
 	// usualSpanBytes is more than most encoded spans of tags take.
 	usualSpanBytes = 24
 )
+
+// tokenCheck is the longest wait for the expiry of an API token. The cluster's clock may be set meanwhile.
+const tokenCheck = time.Minute

@@ -17,7 +17,6 @@ import (
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/rpc"
 	"lockd/fsm"
-	"lockd/fsm/access"
 	"lockd/gate"
 
 	"github.com/hashicorp/raft"
@@ -230,19 +229,6 @@ func (t *Term) Fence(term uint64, last batcher.Tag) error {
 		_, err = r.Commit(&fsm.Batch{Term: term, Spans: batcher.Fence(last)})
 	}
 	return err
-}
-
-// ChangeUsers commits a command for the registry of users.
-func (t *Term) ChangeUsers(cmd *access.Command) (access.Result, error) {
-	encoded := fsm.AppendAccessCommand(nil, cmd)
-	if len(encoded) > batcher.MaxBytes || cmd.Caller.Validate() != nil {
-		return access.Result{}, fmt.Errorf("%w: it is too long, or its caller is malformed", env.ErrInvalid)
-	}
-	applied, err := t.replica.Commit(&fsm.Batch{Access: encoded})
-	if err != nil {
-		return access.Result{}, err
-	}
-	return *applied.Access, nil
 }
 
 // ReportShortage has the leader refuse what would add to the table, for ShortageLasts.

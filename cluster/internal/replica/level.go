@@ -48,7 +48,7 @@ func (r *Replica) Validate(cmd *gate.Command) error {
 }
 
 // CheckLevel returns an error that wraps ErrInvalid and ErrNeedsUpgrade if cmd needs more than level.
-func CheckLevel(cmd *gate.Command, level uint32) error {
+func CheckLevel(cmd interface{ Needs() (uint32, string) }, level uint32) error {
 	if needed, feature := cmd.Needs(); needed > level {
 		return fmt.Errorf("%w: %s needs level %d, and the cluster is at level %d; %w",
 			env.ErrInvalid, feature, needed, level, env.ErrNeedsUpgrade)

@@ -101,7 +101,7 @@ func (r *Replica) applied(a *fsm.Applied) {
 	r.snapshots.bytes.Add(a.Bytes)
 	r.env.ClusterClock.SetSteps(a.ClockSteps)
 	r.noteLevel(a.Level)
-	r.noteUsers(a.Index, a.Term, a.AccessChange != nil)
+	r.noteUsers(a.Index, a.Term, a.UsersChanged)
 	r.config.Applied(a, a.Index <= r.replayed)
 	for i := range a.Outcomes {
 		for j := range a.Outcomes[i].Events {

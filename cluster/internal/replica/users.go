@@ -17,8 +17,8 @@ type loggedUsers struct {
 	index, term uint64
 }
 
-func (l *loggedUsers) apply(cmd *access.Command, entry *raft.Log) {
-	if changed, result := l.registry.Apply(cmd); result.Code == access.Accepted {
+func (l *loggedUsers) apply(cmd *access.Command, entry *raft.Log, at access.Moment) {
+	if changed, result := l.registry.Apply(cmd, at); result.Code == access.Accepted {
 		*l = loggedUsers{changed, entry.Index, entry.Term}
 	}
 }
@@ -49,7 +49,9 @@ func (r *Replica) readLoggedUsers() {
 			if err != nil {
 				continue
 			}
-			caught := applyguard.Catch(func() { logged.apply(cmd, &entry) })
+			// The level may be later than the entry's. That can only date a token that has no date.
+			at := access.Moment{Now: batch.Time, Level: r.Level()}
+			caught := applyguard.Catch(func() { logged.apply(cmd, &entry, at) })
 			if caught != nil {
 				break // the node halts at this entry, if it is committed
 			}

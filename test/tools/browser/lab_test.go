@@ -99,11 +99,3 @@ func TestADeviceIsTakenOutOfServiceBorrowedAndBroughtBack(t *testing.T) {
 	b.sees(".tiles", "^1 free 11 in use 1 out of service 4 waiting$")
 	b.look("resources-phone")
 }
-
-func TestASignInHoldsAtEveryNodeOfOneAddress(t *testing.T) {
-	c, b := newCluster(t), newBrowser(t)
-	b.open(c.link(c.Nodes[0], c.user("anna", "read *")))
-	b.sees("#user", "^anna")
-	b.open(c.Nodes[1].URL) // cookies ignore ports, so this is what a balancer does
-	b.sees("#user", "^anna")
-}

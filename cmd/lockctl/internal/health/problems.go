@@ -165,7 +165,7 @@ func findProblems(s *api.Status, limits Thresholds) []Problem {
 	}
 	found = slices.Concat(found, findMissingVotes(s, limits.Voters), findDifferences(s),
 		findWrongClocks(s, limits.Clock, time.Now()), findInvalidCertificates(s, time.Now()),
-		findObstacles(s, limits.Certificate, time.Now()))
+		findObstacles(s, limits.Certificate, time.Now()), findExpiringTokens(s))
 	if s.CatchingUp { // findDelays has reported that, and the rest would describe the node's last snapshot
 		return found
 	}

@@ -114,16 +114,31 @@ func accessRecord(cmd *access.Command) auditlog.Record {
 	switch op := cmd.Op.(type) {
 	case *access.AddUser:
 		r.Kind, r.Name, r.Allow = "user_added", op.Name, op.Rules.Strings()
+		r.Until = optionalTime(op.Until)
 	case *access.SetRules:
 		r.Kind, r.Name, r.Allow = "rules_set", op.Name, op.Rules.Strings()
 	case *access.RotateToken:
 		r.Kind, r.Name, r.Now = "token_rotated", op.Name, op.Now
+		r.Until, r.Forever = optionalTime(op.Until), op.Forever
+	case *access.ExpireTokens:
+		var names []string
+		for _, token := range op.Tokens {
+			names = append(names, token.User.Name())
+		}
+		r = auditlog.Record{Kind: "token_expired", Name: strings.Join(names, ",")}
 	case *access.RemoveUser:
 		r.Kind, r.Name = "user_removed", op.Name
 	case *access.CloseAccess:
 		r.Kind = "access_closed"
 	}
 	return r
+}
+
+func optionalTime(at gate.Wall) time.Time {
+	if at == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(int64(at)).UTC()
 }
 
 // memberRecord names root as the user: no other user can change the members.

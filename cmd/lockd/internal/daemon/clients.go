@@ -57,6 +57,7 @@ func (d *daemon) newAPI(socketPath string) (*httpapi.Server, error) {
 	server.Version, server.Restart = process.Version, process.Restart
 	server.ClientURL, server.Hosts, server.Proxies, server.Socket = port.URL, port.Hosts, port.Proxies, socketPath
 	server.IsContested, server.BeforeThaw = d.isContested, d.askFormerPeers
+	server.SignInKeys = func() [][]byte { return d.member.Keys.Current().SignInKeys() }
 	server.IsStopping = d.isMovingFleet.Load
 	server.RequireToken = d.requiresAuthentication()
 	server.OwnAuthority = port.SpeaksTLS() && process.Certificate == nil

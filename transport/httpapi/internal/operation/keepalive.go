@@ -36,7 +36,7 @@ func (e *Executor) keepAlive(ctx context.Context, who *admission.Client, k *Keep
 		}
 		switch leases[0].Refusal {
 		case gate.Unauthenticated:
-			return Refusal(problem.Unauthenticated(who.User)), nil
+			return Refusal(e.unauthenticated(who.Caller)), nil
 		case gate.Frozen:
 			return Refusal(problem.Frozen()), nil
 		}

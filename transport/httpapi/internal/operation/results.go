@@ -138,6 +138,13 @@ func released(kind gate.Kind, r *gate.Result) any {
 	return &api.LockReleased{Result: api.Released, Refs: refs, Kept: r.Kept}
 }
 
+// unauthenticated returns the problem of a caller whose token the leader has refused. This node's copy of the cluster's
+// clock may be a little behind.
+func (e *Executor) unauthenticated(caller gate.Caller) *api.Problem {
+	view, _, _, _ := e.node.Stale()
+	return problem.Unauthenticated(access.Of(view), caller, gate.Wall(e.clock().Add(time.Second).UnixMilli()))
+}
+
 // refused returns the problem of a command that the lock table refused.
 func (e *Executor) refused(op *Operation, r *gate.Result) *api.Problem {
 	switch r.Code {
@@ -198,7 +205,7 @@ func (e *Executor) refused(op *Operation, r *gate.Result) *api.Problem {
 	case gate.SessionNotFound:
 		return problem.NoSession()
 	case gate.Unauthenticated:
-		return problem.Unauthenticated(op.Client.User)
+		return e.unauthenticated(op.Client.Caller)
 	case gate.Forbidden:
 		return forbiddenCommand(op, r)
 	case gate.NotWeaker:

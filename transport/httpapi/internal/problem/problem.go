@@ -3,6 +3,7 @@ package problem
 import (
 	"cmp"
 	"fmt"
+	"time"
 
 	"lockd/api"
 	"lockd/fsm/access"
@@ -40,7 +41,7 @@ func CheckCaller(users *access.Registry, caller gate.Caller) *api.Problem {
 	if users.Accepts(caller) {
 		return nil
 	}
-	return Unauthenticated(caller.User)
+	return Unauthenticated(users, caller, 0)
 }
 
 // CheckRule also returns the problem of a caller who has no rule for verb on name.
@@ -54,11 +55,28 @@ func CheckRule(users *access.Registry, caller gate.Caller, verb access.Verb, nam
 // UserName returns the name by which responses call a user, also gate.Nobody.
 func UserName(user gate.User) string { return cmp.Or(user.Name(), api.UserNobody) }
 
-// Unauthenticated refuses a caller without a valid API token.
-func Unauthenticated(user gate.User) *api.Problem {
-	if user != gate.Nobody {
+// Unauthenticated refuses a caller without a valid API token. users may be behind the leader's registry, so a token
+// whose time has come by now counts as expired.
+func Unauthenticated(users *access.Registry, caller gate.Caller, now gate.Wall) *api.Problem {
+	switch life := users.LifeOf(access.TokenOf(caller)); {
+	case caller.User == gate.Nobody:
+		return NoToken()
+	case !life.HasExpired(now):
 		return UnknownToken()
+	case users.ByName(caller.User.Name()).Serial != caller.Serial:
+		return expired(life, "it was replaced before, so use the user's newer credentials")
+	default:
+		return expired(life, "an admin makes a new one with `lockctl user rotate "+caller.User.Name()+"`")
 	}
+}
+
+func expired(life access.Life, remedy string) *api.Problem {
+	at := time.UnixMilli(int64(life.Until)).UTC().Format(time.RFC3339)
+	return api.NewProblem(api.CodeUnauthenticated, "the token expired at "+at+"; "+remedy)
+}
+
+// NoToken refuses a request without an API token.
+func NoToken() *api.Problem {
 	return api.NewProblem(api.CodeUnauthenticated,
 		"this request needs a token; send it as `Authorization: Bearer TOKEN`, or give lockctl and the SDK "+
 			"a credentials file in LOCKD_CREDENTIALS. Root on a node makes one with `lockctl user add`")

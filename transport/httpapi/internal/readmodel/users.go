@@ -3,6 +3,7 @@ package readmodel
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"lockd/api"
 	"lockd/fsm/access"
@@ -11,7 +12,25 @@ import (
 )
 
 func describeUser(u *access.User) api.User {
-	return api.User{Name: u.Name, Allow: u.Rules.Strings(), FormerToken: u.Former != access.Hash{}}
+	return api.User{
+		Name: u.Name, Allow: u.Rules.Strings(), FormerToken: u.Former != access.Hash{} && !u.FormerLife.Expired,
+		Token: DescribeLife(u.Life), Former: DescribeLife(u.FormerLife),
+	}
+}
+
+// DescribeLife returns the dates of a token.
+func DescribeLife(l access.Life) api.TokenLife {
+	described := api.TokenLife{Expired: l.Expired}
+	if l.Made != 0 {
+		described.CreatedAt = WallTime(l.Made)
+	}
+	if l.Until != 0 {
+		described.ExpiresAt = WallTime(l.Until)
+	}
+	if l.Used != 0 {
+		described.LastUsedOn = WallTime(l.Used).Format(time.DateOnly)
+	}
+	return described
 }
 
 func (t *tableReader) userList(q *Query) api.UserList {

@@ -1,0 +1,92 @@
+package main
+
+import (
+	"context"
+	"math"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
+)
+
+func (a *app) userRemove() *cli.Command {
+	return &cli.Command{
+		Name: "remove", Usage: "remove a user", ArgsUsage: "NAME",
+		Description: `The user's tokens are revoked at once, so the sessions expire. Persistent holds and freezes stay:
+lockctl lists them, with the commands that lift them. A user who is added again under this name
+is a new one.
+
+  sudo lockctl user remove ci`,
+		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
+			if err := a.printChange(r.cluster.UserRemove(ctx, r.args[0])); err != nil {
+				return err
+			}
+			// The removal comes first, because it may be urgent and a large table takes long to read.
+			switch left, err := a.leftBy(ctx, r, r.args[0]); {
+			case err != nil:
+				a.out.Say("warning: cannot tell what %s leaves behind: %v. "+
+					"See `lockctl list --holders` and `lockctl freezes`", r.args[0], err)
+			case left != "":
+				a.out.Say("%s leaves these in effect. Each command lifts one:%s", r.args[0], left)
+			}
+			return nil
+		}),
+	}
+}
+
+// leftBy returns a render.Suggestion for each freeze of a user, and for each hold that outlasts the user's sessions.
+func (a *app) leftBy(ctx context.Context, r *request, user string) (text string, err error) {
+	freezes, err := r.cluster.FreezeList(ctx, "")
+	if err != nil {
+		return "", err
+	}
+	var lines []string
+	for _, f := range freezes.Freezes {
+		if f.User == user {
+			lines = append(lines, render.Suggestion(describeLeft("freeze of", f.Ref, f.Reason), advice.UnfreezeCommand(f)))
+		}
+	}
+	for _, kind := range []locks.Kind{locks.Key, locks.Reference} {
+		names, _, _, err := kind.List(ctx, r.cluster, client.Page{Limit: math.MaxInt})
+		if err != nil {
+			return "", err
+		}
+		for _, n := range names {
+			if err := a.readRest(ctx, r, []*locks.Entry{n}); err != nil {
+				return "", err
+			}
+			lines = append(lines, holdsLeftBy(n, user)...)
+		}
+	}
+	return strings.Join(lines, ""), nil
+}
+
+func holdsLeftBy(n *locks.Entry, user string) (lines []string) {
+	for _, h := range n.Holders {
+		if h.User != user || locks.HasEnded(h) {
+			continue
+		}
+		what := "hold on"
+		switch {
+		case h.Kept:
+			what = "kept hold on"
+		case h.ToBeKept || h.Session != "" && h.KeepOnFailure != 0:
+			what = "once its session has expired, a kept hold on"
+		case h.Session != "":
+			continue
+		}
+		lines = append(lines, render.Suggestion(describeLeft(what, n.Name, h.Reason), advice.ReleaseCommand(n, h)))
+	}
+	return lines
+}
+
+func describeLeft(what, name, reason string) string {
+	if reason == "" {
+		return what + " " + render.Name(name)
+	}
+	return what + " " + render.Name(name) + " (" + render.Printable(reason) + ")"
+}
