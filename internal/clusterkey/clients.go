@@ -18,9 +18,16 @@ import (
 // must trust: one for each key, the first key's first. During a rotation clients can so
 // be given the new authority before it signs. Each certificate depends on its key alone.
 func (k *Keys) ClientAuthority() ([]byte, error) {
+	return k.encodeAuthorities(func(*x509.Certificate) {})
+}
+
+// encodeAuthorities returns the client authority of each key in PEM form, after change has edited its template.
+func (k *Keys) encodeAuthorities(change func(template *x509.Certificate)) ([]byte, error) {
 	var text []byte
 	for _, key := range k.all {
-		authority, err := key.clientAuthority()
+		template := key.authorityTemplate()
+		change(template)
+		authority, err := key.signAuthority(template)
 		if err != nil {
 			return nil, err
 		}
@@ -29,9 +36,9 @@ func (k *Keys) ClientAuthority() ([]byte, error) {
 	return text, nil
 }
 
-func (k *key) clientAuthority() (tls.Certificate, error) {
+func (k *key) authorityTemplate() *x509.Certificate {
 	from, until := always()
-	template := &x509.Certificate{
+	return &x509.Certificate{
 		SerialNumber:          big.NewInt(1),
 		Subject:               pkix.Name{CommonName: "lockd client authority " + k.pin.keyID()},
 		NotBefore:             from,
@@ -41,6 +48,9 @@ func (k *key) clientAuthority() (tls.Certificate, error) {
 		IsCA:                  true,
 		MaxPathLenZero:        true,
 	}
+}
+
+func (k *key) signAuthority(template *x509.Certificate) (tls.Certificate, error) {
 	private := k.ecdsaKey("clients' authority")
 	return sign(template, template, private, private)
 }
@@ -52,7 +62,7 @@ func (k *key) clientAuthority() (tls.Certificate, error) {
 // Leaf.NotAfter.
 func (k *Keys) ClientCertificate(hosts []string, now time.Time) (tls.Certificate, error) {
 	key := k.all[0]
-	authority, err := key.clientAuthority()
+	authority, err := key.signAuthority(key.authorityTemplate())
 	if err != nil {
 		return tls.Certificate{}, err
 	}

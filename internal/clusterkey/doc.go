@@ -11,7 +11,8 @@
 //     stored for a token. The token also holds a hash of the members' authority, which
 //     tells the newcomer that it talks to the right cluster. A restored cluster adds a
 //     scope to the derivation, so that it accepts no token of its predecessors.
-//   - The clients' authority signs the certificate of the client port.
+//   - The clients' authority signs the certificates of the client port. Its copy with name
+//     constraints is for browsers and other programs that also visit other sites.
 //
 // Connections between members use TLS 1.3 (RFC 8446), with certificates on both sides
 // that never expire and no session tickets. No clock is asked, except for the lifetime of
