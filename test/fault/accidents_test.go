@@ -36,11 +36,10 @@ const newConnections = `n1,n2,n3$ close() { iptables -A INPUT -p tcp --syn --dpo
 
 	n2$ openssl req -x509 -newkey ed25519 -nodes -days 3 -subj /CN=n2 -addext subjectAltName=DNS:n2.test -keyout node.key -out node.crt
 	n2$ install -o lockd -m 600 node.crt node.key /etc/lockd/ && sed -i 's/^#tls-/tls-/' /etc/lockd/lockd.yaml
-	n2$ lockd check-config >said && grep 'Warning: clients refuse https://10.0.0.2:7410.*has n2.test' said && grep 'Warning.*expires' said
-	n2? refused 'Waiting.*clients refuse' timeout --foreground 2 lockd restart
-	n2$ systemctl restart lockd
-	n1? refused 'n2 reports: clients refuse https://10.0.0.2:7410.*certificate of n2 expires' lockctl check
-	n4$ refused 'does not name this address' bin/lockctl --credentials ci.lockd --addr https://10.0.0.2:7410 list
+	n2$ lockd check-config >said && ! grep 'clients refuse' said && grep 'Warning.*expires' said
+	n2$ lockd restart
+	n1? refused 'certificate of n2 expires' lockctl check
+	n4$ bin/lockctl --credentials ci.lockd --addr https://10.0.0.2:7410 list
 	n2$ echo 'advertise: https://n2.test:7410' >>/etc/lockd/lockd.yaml && lockd restart
 	n1? lockctl check --expiry-warning 24h
 	n2$ sed -i -e 's/^tls-/#&/' -e /^advertise/d /etc/lockd/lockd.yaml && lockd restart`

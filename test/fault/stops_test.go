@@ -65,6 +65,7 @@ func TestOperationsStopAtAWrongCertificate(t *testing.T) {
 	const (
 		lacksChain   = `n4$ issue company-ca && cp leaf.crt node.crt`
 		lacksAddress = `n4$ names=subjectAltName=DNS:n1.test issue company-ca`
+		lacksAnyName = `n4$ names=subjectAltName=IP:10.0.0.99 issue company-ca`
 		correct      = `n4$ issue company-ca`
 		expiresSoon  = `n4$ issue company-ca -days 3
 			n1,n2,n3$ install -o lockd -m 600 node.crt node.key /etc/lockd/
@@ -81,14 +82,14 @@ func TestOperationsStopAtAWrongCertificate(t *testing.T) {
 
 	adoption := s.steps("Use your own certificates", "1")
 	stopsAt(lacksChain, "unknown authority", adoption)
-	stopsAt(lacksAddress, "clients refuse", adoption)
+	stopsAt(lacksAnyName, "clients refuse", adoption)
 	s.run(correct)
 	s.followAll(adoption)
 
 	renewal := s.steps("Rotate certificates", "2") // the CA stays
 	s.run(expiresSoon)
 	stopsAt(lacksChain, "unknown authority", renewal)
-	stopsAt(lacksAddress, "IP SANs", renewal)
+	stopsAt(lacksAddress, "clients refuse", renewal)
 	s.run(correct)
 	s.followAll(renewal)
 	s.run(jobFinishes + "\nn4$ ! grep . job.log")

@@ -114,8 +114,9 @@ type Config struct {
 	// Membership, without which the status lacks addresses.
 	Socket     string
 	Membership Membership
-	// OwnAuthority says that the certificate of the client port comes from Membership.ClientAuthority.
-	OwnAuthority bool
+	// OwnAuthority reports whether the certificate at ClientURL comes from Membership.ClientAuthority. It is nil
+	// if the client port does not speak TLS.
+	OwnAuthority func() bool
 	// RequireToken refuses requests without a token even if the cluster is open, and while the node
 	// has not yet applied the entry that closed it.
 	RequireToken bool
@@ -154,7 +155,7 @@ func (c Config) Validate() error {
 		return errors.Join(ErrBadConfig, errors.New("no NodeName"))
 	case c.Logger == nil || c.Clock == nil || c.Registry == nil || c.Activity == nil:
 		return errors.Join(ErrBadConfig, errors.New("no Logger, Clock, Registry or Activity"))
-	case (c.Socket != "" || c.OwnAuthority) && c.Membership == nil:
+	case (c.Socket != "" || c.OwnAuthority != nil) && c.Membership == nil:
 		return errors.Join(ErrBadConfig, errors.New("no Membership"))
 	case c.Heartbeat <= 0:
 		return errors.Join(ErrBadConfig, errors.New("no Heartbeat"))

@@ -165,7 +165,7 @@ func (h *userHandler) issueToken(x *exchange, r *request, op access.Op, user, to
 			credentials.Addresses = append(credentials.Addresses, m.ClientURL)
 		}
 	}
-	if h.OwnAuthority {
+	if h.OwnAuthority != nil && h.OwnAuthority() {
 		authority, err := h.Membership.ClientAuthority()
 		if err != nil {
 			return operation.NodeProblem(err, nil)

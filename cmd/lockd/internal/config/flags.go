@@ -58,7 +58,7 @@ func (l *Loader) nodeFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "insecure", Destination: &c.Client.Insecure, DisableDefaultText: true,
 			Usage: "speak plain HTTP beyond loopback, too, for a proxy that terminates TLS"},
 		&cli.StringFlag{Name: "tls-cert", Destination: &c.Client.TLSCert,
-			Usage: "certificate `FILE` (PEM) of the client port; give clients its CA first " +
+			Usage: "certificate `FILE` (PEM) for the clients that use one of its names; give them its CA first " +
 				"(default: none on loopback; beyond it, one of the cluster's own authority, which 'lockctl ca' prints)"},
 		&cli.StringFlag{Name: "tls-key", Destination: &c.Client.TLSKey, Usage: "key `FILE` (PEM) of the client port"},
 		&cli.StringFlag{Name: "audit-log", Destination: &c.AuditLog,

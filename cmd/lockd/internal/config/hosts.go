@@ -16,6 +16,7 @@ func (l *Loader) parseHosts() error {
 				text, hostAdvice(text))
 		}
 		l.config.Client.Hosts = append(l.config.Client.Hosts, host)
+		l.config.Client.AllowedHosts = append(l.config.Client.AllowedHosts, host)
 	}
 	return nil
 }

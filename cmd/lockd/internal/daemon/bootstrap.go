@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"net/http"
 	"sync/atomic"
@@ -26,7 +25,7 @@ func (d *daemon) decideCluster(ctx context.Context, id string, keys *enroll.KeyF
 		return nil, host.ExplainListen("--listen", err)
 	}
 	if c.Client.SpeaksTLS() {
-		listener = tls.NewListener(listener, clientTLS(d.process.Certificate, keys, c.Client.Hosts))
+		listener = newCertificateSelector(&c.Client, d.process.Certificate, keys.Current).listener(listener)
 	}
 	server := &http.Server{
 		Handler:     httpapi.Waiting(c.Name, func() string { return waiting.Load().(string) }, nil),

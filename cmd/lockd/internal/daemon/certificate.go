@@ -6,7 +6,6 @@ import (
 	"crypto/x509"
 	"fmt"
 	"io/fs"
-	"net/url"
 	"os"
 	"slices"
 	"strings"
@@ -15,9 +14,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-
-	"lockd/cmd/lockd/internal/enroll"
-	"lockd/internal/clusterkey"
 )
 
 const (
@@ -26,15 +22,12 @@ const (
 	certificateCheck = time.Second
 	// expiryCheck is how often lockd looks whether the certificate has expired.
 	expiryCheck = 24 * time.Hour
-	// derivedCertificateMargin is how near the clock may come to either end of the validity of a
-	// certificate of the cluster's own CA. Both were twice as far when it was made.
-	derivedCertificateMargin = 180 * 24 * time.Hour
 
 	// CertificateRemedy says what to do about an error of Certificate.Check.
 	CertificateRemedy = "replace the files of tls-cert, or set advertise to a URL with a name in the certificate"
 )
 
-// A Certificate is that of the client port, and follows its files. New connections use a changed
+// A Certificate is that of --tls-cert, and follows its files. New connections use a changed
 // certificate at once. While the files are broken, they use the last good one.
 type Certificate struct {
 	cert, key string
@@ -56,8 +49,8 @@ func LoadCertificate(cert, key string) (*Certificate, error) {
 	return c, c.reload()
 }
 
-// get is the GetCertificate of a tls.Config.
-func (c *Certificate) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+// latest returns the certificate for a new connection.
+func (c *Certificate) latest() *tls.Certificate {
 	last, now := c.checked.Load(), time.Now()
 	isDue := last == nil || now.Sub(*last) >= certificateCheck
 	if isDue && c.checked.CompareAndSwap(last, &now) && c.haveChanged() {
@@ -67,7 +60,7 @@ func (c *Certificate) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 			c.logger.Info("new certificate", "file", c.cert, "expires", c.current.Load().Leaf.NotAfter)
 		}
 	}
-	return c.current.Load(), nil
+	return c.current.Load()
 }
 
 func (c *Certificate) haveChanged() bool {
@@ -130,18 +123,25 @@ func validityOf(chain *tls.Certificate) (from, until time.Time) {
 	return from, until
 }
 
-// Check reads the files. It returns an error if a node could not start with them, or if a client at address would
-// refuse the certificate whatever the date is. c may be nil.
+// Check reads the files. It returns an error if a node could not start with them, or if the certificate is of no
+// use to clients whatever the date is. address is the node's client URL. c may be nil.
 func (c *Certificate) Check(address string) error {
 	if c == nil {
 		return nil
 	}
+	return c.check(address, false)
+}
+
+// check is Check. If mustNameAddress is false, a certificate for other DNS names is good, because the callers at
+// address then get one of the cluster's own CA.
+func (c *Certificate) check(address string, mustNameAddress bool) error {
 	pair, err := readKeyPair(c.cert, c.key)
 	if err != nil {
 		return fmt.Errorf("the next start would fail at --tls-cert %s, --tls-key %s: %w", c.cert, c.key, err)
 	}
 	leaf := pair.Leaf
-	if u, err := url.Parse(address); err == nil && u.Scheme == "https" && leaf.VerifyHostname(u.Hostname()) != nil {
+	needsAddress := mustNameAddress || len(leaf.DNSNames) == 0
+	if needsAddress && strings.HasPrefix(address, "https:") && !namesHostOf(leaf, address) {
 		names := slices.Clone(leaf.DNSNames)
 		for _, ip := range leaf.IPAddresses {
 			names = append(names, ip.String())
@@ -189,57 +189,4 @@ func (c *Certificate) warnIfInvalid() {
 		c.logger.Warn("the certificate of the client port is not valid yet: check the clocks of this machine "+
 			"and of the one that made it", "file", c.cert, "valid_from", leaf.NotBefore)
 	}
-}
-
-// derivedCertificate is a certificate of the cluster's own CA for the client port. It follows the
-// cluster key and the clock, which may jump in either direction.
-type derivedCertificate struct {
-	clusterKeys func() *clusterkey.Keys
-	clock       func() time.Time
-	names       []string
-
-	mu      sync.Mutex
-	current *tls.Certificate
-	// keys have signed current.
-	keys *clusterkey.Keys
-}
-
-// get is the GetCertificate of a tls.Config.
-func (d *derivedCertificate) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	keys, now := d.clusterKeys(), d.clock()
-	if keys == d.keys && now.After(d.current.Leaf.NotBefore.Add(derivedCertificateMargin)) &&
-		now.Before(d.current.Leaf.NotAfter.Add(-derivedCertificateMargin)) {
-		return d.current, nil
-	}
-	next, err := keys.ClientCertificate(d.names, now)
-	if err == nil {
-		d.keys, d.current = keys, &next
-	}
-	return d.current, err
-}
-
-// clientTLS returns the configuration of a client port that speaks TLS. If files is nil, the
-// certificate for hosts comes from the cluster's own CA.
-func clientTLS(files *Certificate, clusterKeys *enroll.KeyFile, hosts []string) *tls.Config {
-	config := &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"h2", "http/1.1"}}
-	if files != nil {
-		config.GetCertificate = files.get
-		return config
-	}
-	names := slices.Concat(hosts, []string{"localhost", "127.0.0.1", "::1"})
-	config.GetCertificate = (&derivedCertificate{clusterKeys: clusterKeys.Current, clock: time.Now, names: names}).get
-	return config
-}
-
-// validity returns the validity of the certificate that a new client would get. It returns zero
-// times if the client port does not speak TLS.
-func (d *daemon) validity() (from, until time.Time) {
-	if d.tls != nil {
-		if c, err := d.tls.GetCertificate(nil); err == nil {
-			return validityOf(c)
-		}
-	}
-	return time.Time{}, time.Time{}
 }

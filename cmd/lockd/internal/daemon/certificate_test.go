@@ -87,8 +87,8 @@ func writeCertificate(t *testing.T, certFile, keyFile, name string, lifetime tim
 // uses fails the test unless a new connection gets the certificate for name.
 func (c *certificateTest) uses(name string) {
 	c.t.Helper()
-	if pair, err := c.files.get(nil); err != nil || pair.Leaf.Subject.CommonName != name {
-		c.t.Errorf("certificate for %v, %v, want %s; log: %s", pair.Leaf.Subject, err, name, &c.log)
+	if pair := c.files.latest(); pair.Leaf.Subject.CommonName != name {
+		c.t.Errorf("certificate for %v, want %s; log: %s", pair.Leaf.Subject, name, &c.log)
 	}
 }
 

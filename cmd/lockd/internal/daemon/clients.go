@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"time"
@@ -36,8 +35,8 @@ func (d *daemon) startAPI() (err error) {
 	d.http = d.api.HTTPServer()
 	d.http.Handler = httpapi.Waiting(memberid.Name(d.member.Identity.ID), d.node.Joining, d.http.Handler)
 	d.listener = d.api.Listener(watchedListener{d.listener, &d.outcomes.clientPort})
-	if d.tls != nil {
-		d.listener = tls.NewListener(d.listener, d.tls)
+	if d.certificates != nil {
+		d.listener = d.certificates.listener(d.listener)
 	}
 	if d.socket != nil {
 		d.socket = d.api.LocalListener(watchedListener{d.socket, &d.outcomes.socket})
@@ -59,7 +58,9 @@ func (d *daemon) newAPI(socketPath string) (*httpapi.Server, error) {
 	server.IsContested, server.BeforeThaw = d.isContested, d.askFormerPeers
 	server.IsStopping = d.isMovingFleet.Load
 	server.RequireToken = d.requiresAuthentication()
-	server.OwnAuthority = port.SpeaksTLS() && process.Certificate == nil
+	if d.certificates != nil {
+		server.OwnAuthority = d.certificates.advertisesOwnAuthority
+	}
 	server.Clock, server.MachineClock = d.node.Now, time.Now
 	server.MaxConnections, server.LargeConnections = connections, large
 	server.Logger, server.Registry = d.logger.Named("http"), d.registry

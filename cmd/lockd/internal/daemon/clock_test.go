@@ -25,16 +25,15 @@ func TestTheDerivedCertificateFollowsAClockThatJumps(t *testing.T) {
 		isReused bool
 	}{{730, false}, {366, false}, {200, false}, {30, true}, {-30, true}, {-200, false}, {-730, false}, {-20000, false}} {
 		now := right.AddDate(0, 0, c.days)
-		d := &derivedCertificate{
+		d := &derivedCertificates{
 			clusterKeys: func() *clusterkey.Keys { return keys }, clock: func() time.Time { return now },
-			names: []string{"n1"},
 		}
-		first, err := d.get(nil)
+		first, err := d.get([]string{"n1"})
 		if err != nil {
 			t.Fatal(err)
 		}
 		now = right
-		second, err := d.get(nil)
+		second, err := d.get([]string{"n1"})
 		if err == nil {
 			_, err = second.Leaf.Verify(x509.VerifyOptions{DNSName: "n1", Roots: roots, CurrentTime: right})
 		}

@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -105,9 +104,13 @@ type daemon struct {
 	late     *lateNode
 	api      *httpapi.Server
 	http     *http.Server
-	tls      *tls.Config  // of the client port; nil if it speaks plain HTTP
 	listener net.Listener // for clients
 	socket   net.Listener // for administrators; nil if there is none
+	// certificates is nil if the client port speaks plain HTTP.
+	certificates *certificateSelector
+	// beganWithOtherAuthority says that --tls-cert named the client URL's host at the start. Clients may then trust
+	// only its CA, so the next files must name that host, too.
+	beganWithOtherAuthority bool
 	// socketPath is empty if there is no socket.
 	socketPath string
 	// serving counts the goroutine that serves the socket.
@@ -185,7 +188,8 @@ func (d *daemon) start(ctx context.Context, dirLock io.Closer) (err error) {
 	d.registry = prometheus.NewRegistry()
 	d.recorder = metrics.NewRecorder(d.registry, time.Now)
 	if port := &d.config.Client; port.SpeaksTLS() {
-		d.tls = clientTLS(d.process.Certificate, d.member.Keys, port.Hosts)
+		d.certificates = newCertificateSelector(port, d.process.Certificate, d.member.Keys.Current)
+		d.beganWithOtherAuthority = !d.certificates.advertisesOwnAuthority()
 	}
 	if d.listener, err = listenClients(d.config.Client.Listen); err != nil {
 		return host.ExplainListen("--listen", err)

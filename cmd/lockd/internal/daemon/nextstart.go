@@ -30,7 +30,7 @@ func (d *daemon) checkNextStart() (found []cluster.Obstacle) {
 	note(api.ObstacleHost, d.checkHost(next))
 	if port := next.Client; port.TLSCert != "" {
 		files := &Certificate{cert: port.TLSCert, key: port.TLSKey}
-		if err := files.Check(port.URL); err != nil {
+		if err := files.check(port.URL, d.beganWithOtherAuthority); err != nil {
 			found = append(found, newObstacle(api.ObstacleCertificate, err, CertificateRemedy))
 		}
 	}
