@@ -1670,7 +1670,7 @@ paths:
     get:
       tags: [members]
       operationId: clientAuthority
-      summary: The certificates that clients must trust, if the nodes have no --tls-cert
+      summary: The cluster's own CA, as credentials contain it
       responses:
         "200":
           description: One certificate for each cluster key, in PEM form.
@@ -1680,7 +1680,26 @@ paths:
               schema: {type: string}
         "400": {$ref: '#/components/responses/InvalidRequest'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
-        "403": {$ref: '#/components/responses/NotLocal'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/ca/constrained:
+    get:
+      tags: [members]
+      operationId: constrainedAuthority
+      summary: A copy of that CA with name constraints, for browsers
+      description: >-
+        It permits localhost, this node's allow-host, the members' DNS names and all private IP addresses.
+        If one of those hosts is a public IP address, it permits all addresses of that IP version.
+      responses:
+        "200":
+          description: One certificate for each cluster key, in PEM form.
+          headers: *headers
+          content:
+            application/pem-certificate-chain:
+              schema: {type: string}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}

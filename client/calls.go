@@ -465,9 +465,20 @@ func (c *Client) MemberRemove(ctx context.Context, names ...string) (*api.Member
 	return post[api.MembersRemoved](ctx, c, "/v1/members/remove", api.MemberRemove{Names: names}, true, 0)
 }
 
-// ClientAuthority reads the certificates that clients must trust, in PEM form.
+// ClientAuthority reads the certificates of the cluster's own CA in PEM form, as credentials contain them. They can
+// vouch for any site, so use them only for connections to lockd.
 func (c *Client) ClientAuthority(ctx context.Context) ([]byte, error) {
-	response, err := c.do(ctx, &call{Request: wire.Request{Method: http.MethodGet, Path: "/v1/ca"}, repeatable: true})
+	return c.getPEM(ctx, "/v1/ca")
+}
+
+// ConstrainedAuthority reads what "lockctl ca" prints: copies of the certificates of [Client.ClientAuthority], whose
+// name constraints permit only the cluster's present DNS names.
+func (c *Client) ConstrainedAuthority(ctx context.Context) ([]byte, error) {
+	return c.getPEM(ctx, "/v1/ca/constrained")
+}
+
+func (c *Client) getPEM(ctx context.Context, path string) ([]byte, error) {
+	response, err := c.do(ctx, &call{Request: wire.Request{Method: http.MethodGet, Path: path}, repeatable: true})
 	if err != nil {
 		return nil, err
 	}

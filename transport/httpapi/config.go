@@ -66,6 +66,8 @@ type Membership interface {
 	Invite(id string) (command string, until time.Time)
 	// ClientAuthority returns the certificates that clients must trust, in PEM form.
 	ClientAuthority() ([]byte, error)
+	// ConstrainedAuthority returns copies of those certificates, whose name constraints permit hosts.
+	ConstrainedAuthority(hosts []string) ([]byte, error)
 	// KeyFile returns the path of the file with the cluster key.
 	KeyFile() string
 	// Address returns where the other members reach a member, or "" if that is not known.

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"crypto/rand"
 	"errors"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -110,12 +109,4 @@ func membersRefused(result membership.Result) *api.Problem {
 		return api.NewProblem(api.CodeInvalidRequest, result.Message)
 	}
 	return api.NewProblem(api.CodeMembersRefused, result.Message)
-}
-
-func (h *memberHandler) serveClientAuthority(x *exchange, _ *request) *api.Problem {
-	text, err := h.Membership.ClientAuthority()
-	if err != nil {
-		return operation.NodeProblem(err, nil)
-	}
-	return x.write(http.StatusOK, 0, api.ContentPEM, text)
 }

@@ -24,6 +24,9 @@ func (neighbours) Invite(id string) (string, time.Time) {
 func (neighbours) ClientAuthority() ([]byte, error) { return []byte("-----BEGIN"), nil }
 func (neighbours) KeyFile() string                  { return "cluster.key" }
 func (neighbours) Address(id string) string         { return id + ":7411" }
+func (neighbours) ConstrainedAuthority(hosts []string) ([]byte, error) {
+	return []byte(strings.Join(hosts, " ")), nil
+}
 func (neighbours) Trouble(id string) error {
 	if strings.HasPrefix(id, "n3") {
 		return errors.Join(errors.New("refused"), errors.New("no route"))
@@ -91,7 +94,6 @@ func TestRefusalsOfMembersNameTheCommandThatHelps(t *testing.T) {
 func TestMembersAreForAdministratorsOfTheMachine(t *testing.T) {
 	withMembership(t, func(t *testing.T, h *harness) {
 		h.get("/v1/members").problem(api.CodeForbidden)
-		h.get("/v1/ca").problem(api.CodeForbidden)
 		for _, path := range []string{"invite", "remove", "replace"} {
 			h.post("/v1/members/"+path, `{}`).problem(api.CodeForbidden)
 		}
@@ -126,6 +128,15 @@ func TestTheStatusSaysWhyAMemberCannotBeReached(t *testing.T) {
 		}
 		if status.Node != "n1" || !slices.Equal(status.Members, want) {
 			t.Errorf("%+v, want %+v", status, want)
+		}
+	})
+}
+
+func TestTheConstrainedCAPermitsTheHostsOfTheNodeAndItsMembers(t *testing.T) {
+	withMembership(t, func(t *testing.T, h *harness) {
+		got := strings.Fields(string(h.get("/v1/ca/constrained").is(200).body))
+		if len(got) != 4 || got[1] != "example.com" || !strings.HasPrefix(got[3], "n1") {
+			t.Errorf("%q, want its two hosts, the client URL's and the peer address's", got)
 		}
 	})
 }

@@ -93,6 +93,7 @@ func (s *Server) clusterRoutes() []route {
 	maintenance := &adminHandler{&s.config}
 	profiles := &profileHandler{s}
 	members := &memberHandler{&s.config}
+	authority := &authorityHandler{&s.config}
 	events := &eventHandler{Server: s}
 	return []route{
 		{"GET /v1/status", anyUser, nil, s.asReport(status.serveStatus), nil},
@@ -109,7 +110,8 @@ func (s *Server) clusterRoutes() []route {
 		{"POST /v1/members/invite", viaSocket, nil, members.inviteMember, nil},
 		{"POST /v1/members/remove", viaSocket, nil, members.removeMembers, nil},
 		{"POST /v1/members/replace", viaSocket, nil, members.replaceMember, nil},
-		{"GET /v1/ca", viaSocket, nil, members.serveClientAuthority, nil},
+		{"GET /v1/ca", anyUser, nil, authority.serveOriginal, nil},
+		{"GET /v1/ca/constrained", anyUser, nil, s.asReport(authority.serveConstrained), nil},
 		{"GET /v1/events", mayRead, nil, s.auth.onceCaughtUp(events.serveEvents), []string{"prefix", "kind"}},
 		{"GET /v1/stream", anyUser, nil, s.openStream, nil},
 		{"GET /v1/openapi.yaml", anyUser, nil, serveOpenAPI, nil},

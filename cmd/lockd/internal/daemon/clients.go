@@ -110,3 +110,7 @@ func (m memberAPI) ClientAuthority() ([]byte, error) { return m.Keys.Current().C
 func (m memberAPI) KeyFile() string                  { return m.Keys.Path() }
 func (m memberAPI) Address(id string) string         { return m.Book.Address(id) }
 func (m memberAPI) Trouble(id string) error          { return m.peers.Trouble(id) }
+
+func (m memberAPI) ConstrainedAuthority(hosts []string) ([]byte, error) {
+	return m.Keys.Current().ConstrainedAuthority(hosts)
+}
