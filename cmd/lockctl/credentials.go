@@ -64,13 +64,9 @@ func (a *app) refresh(ctx context.Context, cluster *client.Client, path string, 
 	if err != nil {
 		return err
 	}
-	authority := certificatesIn(a.config.CACert)
-	if isSocket := a.config.Credentials == ""; isSocket && authority == "" && credentials.HasClusterCA(content) {
-		own, err := cluster.ClientAuthority(ctx)
-		if err != nil {
-			return err
-		}
-		authority = string(own)
+	authority, err := a.authorityFor(ctx, cluster, content)
+	if err != nil {
+		return err
 	}
 	if err := credentials.Update(content, status, authority); err != nil {
 		return exit.With(exit.Refused, err)
@@ -82,6 +78,38 @@ func (a *app) refresh(ctx context.Context, cluster *client.Client, path string, 
 		content.User, path, strings.Join(content.Addresses, ","))
 	a.warnOfUntrustedNodes(ctx, content)
 	return nil
+}
+
+// authorityFor returns the certificates that a refresh writes into content, or "" if its CA stays.
+func (a *app) authorityFor(ctx context.Context, cluster *client.Client, content *api.Credentials) (string, error) {
+	given := credentials.WithOriginalCAs(certificatesIn(a.config.CACert), content.CA)
+	if isSocket := a.config.Credentials == ""; isSocket && given == "" && credentials.HasClusterCA(content) {
+		own, err := cluster.ClientAuthority(ctx)
+		return string(own), err
+	}
+	if !credentials.HasConstrainedCA(given) {
+		return given, nil
+	}
+	own, err := cluster.ClientAuthority(ctx)
+	return credentials.WithOriginalCAs(given, string(own)), err
+}
+
+// authorityOfNewUser returns the certificates for new credentials, to which the node has given the CA issued.
+func (a *app) authorityOfNewUser(ctx context.Context, r *request, issued string) string {
+	if issued != "" {
+		both := credentials.WithOriginalCAs(certificatesIn(r.String("cacert")), issued)
+		if strings.Contains(both, issued) { // the nodes are changing to or from a tls-cert
+			return both
+		}
+		return issued
+	}
+	// The nodes have certificates of another authority, which this call may know.
+	given := certificatesIn(cmp.Or(r.String("cacert"), a.env.Get("LOCKD_CACERT")))
+	if !credentials.HasConstrainedCA(given) {
+		return given
+	}
+	own, _ := r.cluster.ClientAuthority(ctx) // an error must not lose the token, and the copy works, too
+	return credentials.WithOriginalCAs(given, string(own))
 }
 
 // warnOfUntrustedNodes does not fail the command, because clients may use LOCKD_CACERT or a load balancer.
@@ -156,46 +184,4 @@ func (a *app) checkRotation(ctx context.Context, r *request) error {
 		"the last rotation, and a rotation of the cluster key is under way. Nothing was changed. "+
 		"For a new CA or new addresses, run `lockctl user refresh FILE`. "+
 		"If all clients have the latest token, add --force"))
-}
-
-func (a *app) authorityCommand() *cli.Command {
-	command := a.localCommand(&cli.Command{
-		Name: "ca", Usage: "print the certificates that clients must trust",
-		Description: `They are for --cacert and LOCKD_CACERT, and for the --cacert of curl. Nodes that were started
-with --tls-cert have certificates of another authority. Away from a node, lockctl prints those
-in your credentials.
-
-Do not add them to the CAs of your browser or your system: a thief of the cluster key could
-then pose as any web site. docs/PAGE.md has safer ways.
-
-  sudo lockctl ca > lockd-ca.pem`,
-	}, 0, 0, func(ctx context.Context, r *request) error {
-		text, err := r.cluster.ClientAuthority(ctx)
-		if err == nil {
-			_, err = a.out.Stdout.Write(text)
-		}
-		return err
-	})
-	askNode := command.Action
-	command.Action = a.withArguments(0, 0, func(c *cli.Context, _ []string) error {
-		named, err := a.namedCluster(c)
-		if err != nil {
-			return err
-		}
-		source := named.Credentials
-		if _, err := a.findSocket(c); err == nil || source == "" || c.IsSet("socket") {
-			return askNode(c)
-		}
-		content, err := credentials.Read(source)
-		if err != nil {
-			return exit.With(exit.Usage, err)
-		}
-		if content.CA == "" {
-			return exit.With(exit.Refused, errors.New("the credentials contain no CA: "+
-				"the nodes speak plain HTTP, or have certificates of another authority"))
-		}
-		_, err = fmt.Fprint(a.out.Stdout, content.CA)
-		return err
-	})
-	return command
 }

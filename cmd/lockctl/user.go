@@ -146,11 +146,7 @@ func (a *app) printCredentials(ctx context.Context, r *request, issue func() (*a
 		a.out.Say("%v. Clients will need LOCKD_ADDR as well as these credentials, "+
 			"unless the nodes get an --advertise with https", err)
 	}
-	if credentials.CA == "" { // the nodes have certificates of another authority, which this call may know
-		credentials.CA = certificatesIn(cmp.Or(r.String("cacert"), a.env.Get("LOCKD_CACERT")))
-	} else if both := certificatesIn(r.String("cacert")); strings.Contains(both, credentials.CA) {
-		credentials.CA = both // the nodes are changing to or from a tls-cert
-	}
+	credentials.CA = a.authorityOfNewUser(ctx, r, credentials.CA)
 	text, err := api.Marshal(credentials)
 	if err == nil {
 		_, err = to.Write(append(text, '\n'))

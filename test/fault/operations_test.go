@@ -96,8 +96,8 @@ var around = map[string]struct {
 	"Go back to the cluster's CA": {
 		before: jobStarts,
 		after: `n1$ lockctl ca >own-ca.pem && lockctl user add late --file - --cacert both-cas.pem >both.lockd
-			n1$ lockctl user remove late
 			n4$ LOCKD_CREDENTIALS=both.lockd lockctl ca | cmp - both-cas.pem
+			n1$ lockctl user remove late
 			n4? served own-ca` + jobFinishes,
 		isSlow: true,
 	},
