@@ -123,13 +123,13 @@ type tab struct {
 }
 
 // newBrowser starts Chromium and returns its first tab.
-func newBrowser(t *testing.T) *tab {
+func newBrowser(t *testing.T, more ...chromedp.ExecAllocatorOption) *tab {
 	path, err := exec.LookPath("chromium")
 	if err != nil {
 		t.Skip("Chromium is missing: run 'make deps SUITE=browser'")
 	}
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.WindowSize(1280, 900))
-	ctx, cancel := chromedp.NewExecAllocator(context.Background(), options...)
+	ctx, cancel := chromedp.NewExecAllocator(context.Background(), append(options, more...)...)
 	t.Cleanup(cancel)
 	return (&tab{t: t, ctx: ctx}).another()
 }
