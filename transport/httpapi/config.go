@@ -71,6 +71,8 @@ type Membership interface {
 	Invite(id string) (command string, until time.Time)
 	// ClientAuthority returns the certificates that clients must trust, in PEM form.
 	ClientAuthority() ([]byte, error)
+	// ConstrainedAuthority returns copies of those certificates, whose name constraints permit hosts.
+	ConstrainedAuthority(hosts []string) ([]byte, error)
 	// KeyFile returns the path of the file with the cluster key.
 	KeyFile() string
 	// Address returns where the other members reach a member, or "" if that is not known.
@@ -121,8 +123,9 @@ type Config struct {
 	// Membership, without which the status lacks addresses.
 	Socket     string
 	Membership Membership
-	// OwnAuthority says that the certificate of the client port comes from Membership.ClientAuthority.
-	OwnAuthority bool
+	// OwnAuthority reports whether the certificate at ClientURL comes from Membership.ClientAuthority. It is nil
+	// if the client port does not speak TLS.
+	OwnAuthority func() bool
 	// RequireToken refuses requests without a token even if the cluster is open, and while the node
 	// has not yet applied the entry that closed it.
 	RequireToken bool
@@ -162,7 +165,7 @@ func (c Config) Validate() error {
 		return errors.Join(ErrBadConfig, errors.New("no NodeName"))
 	case c.Logger == nil || c.Clock == nil || c.Registry == nil || c.Activity == nil || c.SignInKeys == nil:
 		return errors.Join(ErrBadConfig, errors.New("no Logger, Clock, Registry, Activity or SignInKeys"))
-	case (c.Socket != "" || c.OwnAuthority) && c.Membership == nil:
+	case (c.Socket != "" || c.OwnAuthority != nil) && c.Membership == nil:
 		return errors.Join(ErrBadConfig, errors.New("no Membership"))
 	case c.Heartbeat <= 0:
 		return errors.Join(ErrBadConfig, errors.New("no Heartbeat"))
