@@ -111,11 +111,20 @@ func (p *program) setupCommand(command *cli.Command, write func(*cli.Context, *e
 func (p *program) initCommand() *cli.Command {
 	return p.setupCommand(&cli.Command{
 		Name: "init", Usage: "create a cluster with this node and print how others join it",
-		Flags: withTokenFlags(&cli.StringFlag{Name: "from",
-			Usage: "begin with the backup in `FILE`, or on stdin for -"}),
+		Flags: withTokenFlags(
+			&cli.StringFlag{Name: "from", Usage: "begin with the backup in `FILE`, or on stdin for -"},
+			&cli.BoolFlag{
+				Name:  "new-ca",
+				Usage: "restore without the backup's cluster key, so that its credentials files need a refresh",
+			},
+		),
 	}, func(c *cli.Context, dir *enroll.Dir) error {
 		if c.IsSet("from") {
+			dir.AllowNewCA = c.Bool("new-ca")
 			return dir.Restore(c.Context, c.String("from"), tokenOptions(c))
+		}
+		if c.Bool("new-ca") {
+			return fmt.Errorf("%w: --new-ca needs --from", config.ErrUsage)
 		}
 		return dir.Init(c.Context)
 	})

@@ -32,6 +32,8 @@ type Info struct {
 	Holds        int    `json:"holds"`
 	Sessions     int    `json:"sessions"`
 	Users        int    `json:"users"`
+	// KeyIDs identify the cluster keys that the node had, and are not secret. Backups of 0.9.0 lack them.
+	KeyIDs []string `json:"key_ids,omitempty"`
 }
 
 // Write writes a backup.

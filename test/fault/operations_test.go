@@ -110,7 +110,10 @@ var around = map[string]struct {
 			n1,n2,n3$ systemctl stop lockd; find $d -mindepth 1 -delete; cp -a /run/image/. $d`,
 		after: tokenRises,
 	},
-	"Restore": {before: `n3$ systemctl stop lockd; find /var/lib/lockd -mindepth 1 -delete`, after: tokenRises},
+	"Restore": {
+		before: `n3$ systemctl stop lockd; find /var/lib/lockd -mindepth 1 -delete; cp ci.lockd unrefreshed.lockd`,
+		after:  tokenRises + "\nn4$ lockctl --credentials unrefreshed.lockd run prod/x -- true",
+	},
 }
 
 // machine is a shell in namespaces of its own. All that it has started ends with it.

@@ -35,6 +35,9 @@ func (h *adminHandler) serveBackup(x *exchange, _ *request) *api.Problem {
 		Index:   state.Index, Level: counters.Level(), HighestToken: counters.Token,
 		Holds: size.Holds, Sessions: size.Sessions, Users: len(slices.Collect(access.Of(state.View).All())),
 	}
+	if h.config.Membership != nil {
+		info.KeyIDs = h.config.Membership.KeyIDs()
+	}
 	x.w.Header().Set("Content-Type", api.ContentBackup)
 	x.begin(http.StatusOK, state.Index)
 	if backup.Write(longAnswer{x}, info, state.Write) != nil {

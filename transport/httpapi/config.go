@@ -68,6 +68,8 @@ type Membership interface {
 	ClientAuthority() ([]byte, error)
 	// KeyFile returns the path of the file with the cluster key.
 	KeyFile() string
+	// KeyIDs returns the ids of the cluster keys in use.
+	KeyIDs() []string
 	// Address returns where the other members reach a member, or "" if that is not known.
 	Address(id string) string
 	// Trouble says why this node could not connect to a member when it last tried, nil if it could.

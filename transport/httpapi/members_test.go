@@ -23,6 +23,7 @@ func (neighbours) Invite(id string) (string, time.Time) {
 }
 func (neighbours) ClientAuthority() ([]byte, error) { return []byte("-----BEGIN"), nil }
 func (neighbours) KeyFile() string                  { return "cluster.key" }
+func (neighbours) KeyIDs() []string                 { return nil }
 func (neighbours) Address(id string) string         { return id + ":7411" }
 func (neighbours) Trouble(id string) error {
 	if strings.HasPrefix(id, "n3") {

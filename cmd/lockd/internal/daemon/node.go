@@ -92,7 +92,7 @@ func (d *daemon) nodeConfig(dirLock io.Closer) cluster.Config {
 	node.Closed = d.requiresAuthentication()
 	node.JoinNonce, node.KnownMembers = identity.Nonce, d.member.Others
 	node.ClientURL, node.Version = c.Client.URL, d.process.Version
-	node.KeyIDs, node.CertificateValidity = func() []string { return d.member.Keys.Current().IDs() }, d.validity
+	node.KeyIDs, node.CertificateValidity = d.member.KeyIDs, d.validity
 	node.Obstacles = d.obstacles
 	node.Transport, node.Link = d.peers.RaftTransport(), d.peers
 	node.Reader = httpapi.NewReader(d.late.now)

@@ -24,6 +24,8 @@ type Dir struct {
 	CheckHost func() error
 	// Force has Init, Restore and Recover ignore the nodes that only call this machine, or have another key.
 	Force bool
+	// AllowNewCA has Restore continue even if the credentials files of the backup's users will not trust the node.
+	AllowNewCA bool
 
 	config           *config.Config
 	stdout           io.Writer

@@ -11,6 +11,7 @@ import (
 	"lockd/cluster/datadir"
 	"lockd/cmd/lockd/internal/config"
 	"lockd/cmd/lockd/internal/host"
+	"lockd/internal/backup"
 	"lockd/internal/clusterid"
 	"lockd/internal/clusterkey"
 	"lockd/internal/memberid"
@@ -22,7 +23,7 @@ func (d *Dir) Init(ctx context.Context) error {
 	if found, err := datadir.ReadIdentity(d.config.DataDir); err == nil && found != nil && found.HasBegun() {
 		return d.repeatInit(ctx, found)
 	}
-	identity, err := d.prepareFounder(ctx, datadir.Identity{Cluster: clusterid.New(), Closed: true})
+	identity, err := d.prepareFounder(ctx, datadir.Identity{Cluster: clusterid.New(), Closed: true}, nil)
 	if err != nil {
 		return err
 	}
@@ -35,8 +36,8 @@ func (d *Dir) Init(ctx context.Context) error {
 }
 
 // prepareFounder gives an empty directory an identity like want, with a new id. If a restore was cut
-// short, the identity stays. Init sets Closed, and Restore sets Unfinished.
-func (d *Dir) prepareFounder(ctx context.Context, want datadir.Identity) (*datadir.Identity, error) {
+// short, the identity stays. Init sets Closed, and Restore sets Unfinished. from is nil for Init.
+func (d *Dir) prepareFounder(ctx context.Context, want datadir.Identity, from *backup.Info) (*datadir.Identity, error) {
 	c := d.config
 	found, err := datadir.ReadIdentity(c.DataDir)
 	isRepeat := err == nil && found != nil && !found.HasLog && found.Unfinished && want.Unfinished
@@ -67,6 +68,11 @@ func (d *Dir) prepareFounder(ctx context.Context, want datadir.Identity) (*datad
 	if err := d.checkNoCluster(ctx, advice); err != nil {
 		return nil, err
 	}
+	if from != nil {
+		if err := d.checkSavedKey(from); err != nil {
+			return nil, err
+		}
+	}
 	if !isRepeat {
 		return d.foundAlone(want)
 	}
@@ -83,7 +89,8 @@ func (d *Dir) foundAlone(identity datadir.Identity) (*datadir.Identity, error) {
 		return nil, err
 	}
 	var keys *clusterkey.Keys
-	if d.config.ClusterKey == "" {
+	hasSavedKey := identity.FromBackup && datadir.Exists(d.config.KeyPath())
+	if d.config.ClusterKey == "" && !hasSavedKey {
 		if keys, err = clusterkey.New(rand.Reader); err != nil {
 			return nil, err
 		}

@@ -103,6 +103,9 @@ func (m *Member) Invite(id string) (command string, until time.Time) {
 	return joinLine(m.Book.Address(m.Identity.ID), m.Keys.Current(), id)
 }
 
+// KeyIDs returns the ids of the cluster keys in use. The first key signs.
+func (m *Member) KeyIDs() []string { return m.Keys.Current().IDs() }
+
 // A KeyFile is a file with cluster keys. Any goroutine may call its methods.
 type KeyFile struct {
 	path string
