@@ -99,7 +99,8 @@ func (d *daemon) nodeConfig(dirLock io.Closer) cluster.Config {
 	node.Timing = node.Timing.Scale(c.TimingMultiplier)
 	node.Timing.SnapshotCheck, node.TrailingLogs = c.Snapshots.Interval, c.Snapshots.TrailingLogs
 	node.SnapshotEntries, node.SnapshotBytes = c.Snapshots.Entries, c.Snapshots.Bytes
-	node.Logger, node.Memory, node.Observer, node.OnFatal = d.logger, d.memoryLeft, d.recorder, d.giveUp
+	node.Logger, node.Memory, node.OnFatal = d.logger, d.memoryLeft, d.giveUp
+	node.Observer = changeLogger{Observer: d.recorder, logger: d.logger.Named("changes")}
 	node.HistoryBytes = d.memory.HistoryBytes()
 	if d.audit != nil {
 		node.OnApply = func(a *fsm.Applied) { d.audit.Append(auditRecords(a)) }
