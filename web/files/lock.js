@@ -19,6 +19,7 @@ import { isKnown, mayRead } from "./names.js";
 import { queue } from "./queue.js";
 import { trackRecord } from "./record.js";
 import { countUses, useCounts } from "./resources.js";
+import { commandsFor } from "./shell.js";
 
 const pageSize = 20;
 
@@ -261,11 +262,6 @@ function ending(ended) {
     h("span", { class: "sub" }, time(ended_at)));
 }
 
-// quoted returns a word for a POSIX shell, zsh and fish, in which a backslash is an escape even inside quotes.
-const quoted = (word) => (/^[\w/.:@-]+$/.test(word) ? word : `'${word.replace(/['\\]/g, "'\\$&'")}'`);
-
 function terminal(state) {
-  const isLikeFlag = nameText(state).startsWith("-");
-  const name = `${state.key ? "--key " : ""}${isLikeFlag ? "-- " : ""}${quoted(nameText(state))}`;
-  return commands(`lockctl why ${name}`, `lockctl history ${name}`, !isLikeFlag && `lockctl run ${name} -- COMMAND`);
+  return commands(...commandsFor(nameText(state), Boolean(state.key)));
 }
