@@ -21,9 +21,12 @@ import (
 
 // Client talks to one cluster. All methods may be called from any goroutine.
 type Client struct {
-	config Config
-	wire   *wire.Transport
-	nodes  *nodes
+	// config lacks Credentials. They are behind a pointer, which fmt does not follow when it prints a client.
+	config      Config
+	credentials *string
+
+	wire  *wire.Transport
+	nodes *nodes
 	// now is the clock that leases are measured with: see newClock.
 	now func() time.Duration
 
@@ -116,6 +119,7 @@ func newClient(cfg Config, tlsConfig *tls.Config, now func() time.Duration) *Cli
 		sessions:  make(map[sessionKey]*sessionSlot),
 		closed:    make(chan struct{}),
 	}
+	c.credentials, c.config.Credentials = new(cfg.Credentials), ""
 	c.served.Store(int64(now() - outageTime))
 	c.ctx, c.cancel = context.WithCancelCause(context.Background())
 	c.wire = wire.New(wire.Config{

@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -76,6 +77,26 @@ type Config struct {
 
 	// authority has the certificates in Credentials.
 	authority string
+}
+
+// Format prints c without secrets: it shows Credentials only if that is a file's name.
+func (c Config) Format(f fmt.State, verb rune) {
+	type masked Config // has no methods
+	if strings.Contains(c.Credentials, "{") {
+		c.Credentials = secret.Hide(c.Credentials)
+	}
+	for _, file := range []*string{&c.Credentials, &c.TokenFile, &c.CACert, &c.ClientCert, &c.ClientKey} {
+		if secret.In(*file) {
+			*file = secret.Hide(*file)
+		}
+	}
+	c.Addrs = slices.Clone(c.Addrs)
+	for i, addr := range c.Addrs {
+		if isSecretAddr(addr) {
+			c.Addrs[i] = secret.Hide(addr)
+		}
+	}
+	fmt.Fprintf(f, fmt.FormatString(f, verb), masked(c))
 }
 
 // DefaultConfig returns the configuration of a client of the local cluster. It leaves TTL zero, because that
@@ -156,7 +177,7 @@ func (c Config) Validate() error {
 // refuseSecrets refuses a secret in a setting that errors repeat.
 func (c Config) refuseSecrets() error {
 	for _, addr := range c.Addrs {
-		if strings.Contains(addr, "@") && !strings.HasPrefix(addr, wire.SocketScheme) || secret.In(addr) {
+		if isSecretAddr(addr) {
 			return fmt.Errorf("%w: an address contains a user, a password or a token: put the token into the "+
 				"credentials", ErrConfig)
 		}
@@ -170,6 +191,11 @@ func (c Config) refuseSecrets() error {
 		}
 	}
 	return nil
+}
+
+func isSecretAddr(addr string) bool {
+	hasUser := strings.Contains(addr, "@") && !strings.HasPrefix(addr, wire.SocketScheme)
+	return hasUser || secret.In(addr)
 }
 
 // isLoopback reports whether requests to the host never leave this machine. It knows the same

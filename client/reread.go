@@ -37,6 +37,7 @@ func (c *Client) reread() {
 	r.next = c.now() + rereadEvery
 
 	cfg := c.config
+	cfg.Credentials = *c.credentials
 	if !r.ownAddrs {
 		cfg.Addrs = nil
 	}

@@ -107,7 +107,8 @@ var layers = map[string]layer{
 	},
 	"transport/httpapi": {
 		inside: []string{
-			"api", "cluster", "fsm/access", "fsm/membership", "gate", "web", backup, memberid, usertoken, waitgroup,
+			"api", "cluster", "fsm/access", "fsm/membership", "gate", "web", backup, memberid, usertoken,
+			waitgroup,
 		},
 		outside: []string{hclog, prom},
 		never:   []string{"log/slog"},
@@ -147,8 +148,8 @@ var layers = map[string]layer{
 		never:   []string{"net", "log", "log/slog"},
 	},
 	"api": {
-		inside: []string{duration},
-		never:  []string{"net/http", "os", "log", "log/slog"},
+		inside: []string{duration, secret},
+		never:  []string{"net/http", "os", "log"}, // it needs log/slog to hide its secrets from a logger
 	},
 	"client": {
 		inside:  []string{"api", joblease, patience, refusal, secret, socket, textfile, usertoken, waitgroup},

@@ -5,6 +5,8 @@ import (
 	"sync"
 )
 
+const placeholder = "[secret]"
+
 // pattern matches the forms of packages usertoken and clusterkey, and PEM. It is compiled late, because lockctl starts
 // for each job.
 var pattern = sync.OnceValue(func() *regexp.Regexp {
@@ -15,4 +17,12 @@ var pattern = sync.OnceValue(func() *regexp.Regexp {
 func In(text string) bool { return len(text) > 0 && pattern().MatchString(text) }
 
 // Mask returns text without its secrets.
-func Mask(text string) string { return pattern().ReplaceAllLiteralString(text, "[secret]") }
+func Mask(text string) string { return pattern().ReplaceAllLiteralString(text, placeholder) }
+
+// Hide returns what to print in place of text, which is a secret unless it is empty.
+func Hide(text string) string {
+	if text == "" {
+		return ""
+	}
+	return placeholder
+}

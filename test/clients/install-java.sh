@@ -14,7 +14,7 @@ javac=(javac -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC -encoding UTF-8 -Xlint
 sed -n '/^```java$/,/^```$/{//!p}' "$root/docs/clients/java.md" >java/Example.java
 # Without ignore.symbol.file, javac warns of sun.misc.Signal.
 "${javac[@]}" -XDignore.symbol.file -cp $jackson:java/classes -d java/classes \
-	"$here"/testdata/{java,crowd}/*.java java/Example.java
+	"$here"/testdata/{java,crowd,printed}/*.java java/Example.java
 # A JVM without a free descriptor can load classes from an open jar, but not from a folder.
 jar cf java/all.jar -C java/classes .
 
@@ -30,4 +30,5 @@ flags+=" -XX:SharedArchiveFile=java/classes.jsa -Djdk.http.auth.tunneling.disabl
 echo "$flags Driver" >java/driver.args
 # By default, a full collection may leave garbage in place, which would look like a leak.
 echo "$flags -XX:MarkSweepDeadRatio=0 Crowd" >java/crowd.args
+echo "$flags Printed" >java/printed.args
 echo "$flags Example" >java/example.args

@@ -10,10 +10,12 @@ mkdir -p "$1"
 rm -f "$1/sources"
 go build -o "$1/driver" "$here/testdata/driver.go"
 go build -o "$1/crowd" "$here/testdata/crowd/crowd.go"
+go build -o "$1/printed" "$here/testdata/printed/printed.go"
 "$here/install-java.sh" "$1"
 cd "$1"
 rm -rf python typescript site node_modules package-lock.json
 cp -r "$here"/../../clients/{python,typescript} "$here"/testdata/{driver,crowd/crowd}.{py,mts} .
+cp "$here"/testdata/printed/printed.{py,mjs} .
 
 example() { sed -n "/^\`\`\`$1\$/,/^\`\`\`\$/{//!p}" "$here/../../docs/clients/$2"; }
 example python python.md >example.py

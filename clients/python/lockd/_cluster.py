@@ -17,7 +17,7 @@ from urllib.parse import urlsplit
 from ._errors import Error
 from ._text import decode
 
-TOKEN = re.compile(r"lockd_[\w-]{48}")
+SECRET = re.compile(r"lockd_[\w-]{48}|lockd_key_[0-9a-f]{8}\.|PRIVATE KEY-----")
 LOCAL_CLUSTER = ["http://127.0.0.1:7410", "http://127.0.0.1:7420", "http://127.0.0.1:7430"]
 MAX_LANES = 8
 REREAD = 1.0  # how often the credentials and the CA file are read while the nodes accept them
@@ -77,7 +77,7 @@ def without_lane(address: str) -> str:
 def check_addresses(listed: str | Sequence[str], has_token: bool) -> list[str]:
     if isinstance(listed, str):
         listed = listed.replace(",", " ").split()
-    if any("@" in address or TOKEN.search(address) for address in listed):
+    if any("@" in address or SECRET.search(address) for address in listed):
         raise Error("an address contains a user, a password or a token: put the token into the credentials")
     for address in listed:
         url = urlsplit(address)
@@ -99,8 +99,8 @@ class Cluster:
         self.given = check_addresses(own or found.get("addresses") or LOCAL_CLUSTER, bool(self._token))
         self.addresses = self.given  # also those that were learned, and lanes
         self._ca_file = os.getenv("LOCKD_CACERT", "")
-        if TOKEN.search(self._ca_file):
-            raise Error("LOCKD_CACERT contains a token: a file name belongs there")
+        if SECRET.search(self._ca_file):
+            raise Error("LOCKD_CACERT contains a secret: a file name belongs there")
         self._ca = self._read_ca(found)
         self.tls = self._trust(self._ca) if self._ca_file or self._ca else None
         if not self.tls and any(urlsplit(address).scheme == "https" for address in self.given):

@@ -24,9 +24,16 @@ class Proxy(NamedTuple):
     def __str__(self) -> str:
         return f"the proxy {self.address.rpartition('@')[2]} that {self.variable} names"
 
+    def __repr__(self) -> str:
+        return str(self)  # without the password
+
     @property
     def _url(self) -> SplitResult:
-        return urlsplit(self.address if "://" in self.address else "http://" + self.address, allow_fragments=False)
+        with suppress(ValueError):  # its message may repeat a part of the password
+            url = urlsplit(self.address if "://" in self.address else "http://" + self.address, allow_fragments=False)
+            host_and_port(url)
+            return url
+        raise ValueError("its URL is not valid; percent-encode the special characters of a password")
 
     def headers(self) -> dict[str, str]:
         if self._url.username is None:

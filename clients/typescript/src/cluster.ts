@@ -38,7 +38,8 @@ const MAX_LEARNED = 8;
 const REREAD_MS = 1000;
 /** The same for the API token, unless a node has refused it. */
 const REREAD_TOKEN_MS = 100;
-const TOKEN = /lockd_[\w-]{48}/;
+/** Matches an API token, a cluster key and a private key. */
+const SECRET = /lockd_[\w-]{48}|lockd_key_[0-9a-f]{8}\.|PRIVATE KEY-----/;
 /** Only proxies have paths. */
 const NODE_URL = /^https:\/\/([\w.-]+|\[[0-9a-f:.]+\])(:\d{1,5})?$/i;
 /** After these, another node or a later attempt may succeed. */
@@ -94,7 +95,7 @@ function checkCertificates(pem: string): string {
 }
 
 function checkAddresses(addresses: string[], hasToken: boolean): string[] {
-  if (addresses.some((address) => address.includes("@") || TOKEN.test(address))) {
+  if (addresses.some((address) => address.includes("@") || SECRET.test(address))) {
     throw new LockdError("an address contains a user, a password or a token: put the token into the credentials");
   }
   for (const address of addresses) {
@@ -150,7 +151,9 @@ export class Cluster {
     const found = this.#credentials ? readCredentials(this.#credentials) : {};
     this.#token = found.token;
     // A Buffer, because Node would take an empty string for its own authorities.
-    if (TOKEN.test(LOCKD_CACERT ?? "")) throw new LockdError("LOCKD_CACERT contains a token: a file name belongs there");
+    if (SECRET.test(LOCKD_CACERT ?? "")) {
+      throw new LockdError("LOCKD_CACERT contains a secret: a file name belongs there");
+    }
     this.#ca = LOCKD_CACERT ? Buffer.from(readText(LOCKD_CACERT)) : found.ca;
     this.#caFile = LOCKD_CACERT;
     const own = addresses?.length ? addresses : LOCKD_ADDR?.match(/[^,\s]+/g);

@@ -30,17 +30,13 @@ record Settings(List<String> addresses, String credentials, String token, String
         Json found = credentials.isEmpty() ? Json.EMPTY : readCredentials(credentials);
         String token = found.text("token");
         List<String> own = given.isEmpty() ? split(environment.getOrDefault("LOCKD_ADDR", "")) : given;
-        if (own.stream().anyMatch(address -> address.contains("@") || containsToken(address))) {
-            throw new LockdException(
-                    "an address contains a user, a password or a token: put the token into the credentials");
-        }
-        List<String> addresses = Stream.of(own, found.texts("addresses"), LOCAL_CLUSTER)
-                .filter(list -> !list.isEmpty()).findFirst().orElseThrow()
-                .stream().map(address -> checkAddress(address, !token.isEmpty())).distinct().toList();
+        List<String> listed = Stream.of(own, found.texts("addresses"), LOCAL_CLUSTER)
+                .filter(list -> !list.isEmpty()).findFirst().orElseThrow();
+        List<String> addresses = checkAddresses(listed, !token.isEmpty());
         String ownCa = found.text("ca").isEmpty() ? null : found.text("ca");
         String caFile = environment.getOrDefault("LOCKD_CACERT", "");
-        if (containsToken(caFile)) {
-            throw new LockdException("LOCKD_CACERT contains a token: a file name belongs there");
+        if (containsSecret(caFile)) {
+            throw new LockdException("LOCKD_CACERT contains a secret: a file name belongs there");
         }
         try {
             String ca = caFile.isEmpty() ? ownCa : TextFile.read(caFile);
@@ -85,8 +81,7 @@ record Settings(List<String> addresses, String credentials, String token, String
     /** Returns these settings with the CA and the addresses that the files contain now. It throws if one is damaged. */
     Settings reread() throws IOException {
         Json found = credentials.isEmpty() ? Json.EMPTY : readCredentials(credentials);
-        List<String> listed = hasOwnAddresses ? List.of()
-                : found.texts("addresses").stream().map(address -> checkAddress(address, true)).distinct().toList();
+        List<String> listed = hasOwnAddresses ? List.of() : checkAddresses(found.texts("addresses"), true);
         String caFile = environment.getOrDefault("LOCKD_CACERT", "");
         String pem = found.text("ca");
         if (!caFile.isEmpty()) {
@@ -96,8 +91,18 @@ record Settings(List<String> addresses, String credentials, String token, String
                 environment, hasOwnAddresses);
     }
 
-    private static boolean containsToken(String text) {
-        return text.matches("(?s).*lockd_[\\w-]{48}.*");
+    /** Recognizes an API token, a cluster key and a private key. */
+    private static boolean containsSecret(String text) {
+        return text.contains("PRIVATE KEY-----") || text.matches("(?s).*lockd_([\\w-]{48}|key_[0-9a-f]{8}\\.).*");
+    }
+
+    /** Looks for secrets first, because the other errors repeat an address. */
+    private static List<String> checkAddresses(List<String> addresses, boolean hasToken) {
+        if (addresses.stream().anyMatch(address -> address.contains("@") || containsSecret(address))) {
+            throw new LockdException(
+                    "an address contains a user, a password or a token: put the token into the credentials");
+        }
+        return addresses.stream().map(address -> checkAddress(address, hasToken)).distinct().toList();
     }
 
     private static String checkAddress(String address, boolean hasToken) {
