@@ -23,6 +23,7 @@ const (
 	atomicfile = "internal/atomicfile"
 	attributes = "internal/attributes"
 	backup     = "internal/backup"
+	cilog      = "internal/cilog"
 	coalesce   = "internal/coalesce"
 	turns      = "internal/turns"
 	clusterid  = "internal/clusterid"
@@ -107,7 +108,7 @@ var layers = map[string]layer{
 	},
 	"transport/httpapi": {
 		inside: []string{
-			"api", "cluster", "fsm/access", "fsm/membership", "gate", "web", backup, memberid, usertoken,
+			"api", "cluster", "fsm/access", "fsm/membership", "gate", "web", backup, cilog, memberid, usertoken,
 			waitgroup,
 		},
 		outside: []string{hclog, prom},
@@ -119,7 +120,7 @@ var layers = map[string]layer{
 		never:   []string{"log", "log/slog"},
 	},
 	"transport/httpapi/internal/operation": {
-		inside: []string{"api", "cluster", "fsm/access", "gate", attributes, refusal,
+		inside: []string{"api", "cluster", "fsm/access", "gate", attributes, cilog, refusal,
 			"transport/httpapi/internal/admission", "transport/httpapi/internal/problem",
 			"transport/httpapi/internal/readmodel"},
 		never: []string{"log", "log/slog"},
@@ -142,6 +143,7 @@ var layers = map[string]layer{
 	},
 	"metrics": {inside: []string{"api", "cluster", "fsm", "gate", memberid}, outside: []string{prom}},
 	"web":     {never: []string{"net/http"}},
+	cilog:     {never: []string{"net", "os", "log", "log/slog"}},
 	secret:    {never: []string{"net", "os", "log", "log/slog"}},
 	textfile: {
 		outside: []string{"golang.org/x/text/encoding/unicode", "golang.org/x/text/transform"},
@@ -201,7 +203,7 @@ var layers = map[string]layer{
 		never:  []string{"log"},
 	},
 	ctl + "render": {
-		inside:  []string{"api", "client", ctl + "locks", ctl + "lazyregexp", refusal, secret},
+		inside:  []string{"api", "client", ctl + "locks", ctl + "lazyregexp", cilog, refusal, secret},
 		outside: []string{"github.com/mattn/go-runewidth", "golang.org/x/term"},
 		never:   []string{"log"},
 	},

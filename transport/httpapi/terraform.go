@@ -10,6 +10,7 @@ import (
 	"lockd/api"
 	"lockd/cluster"
 	"lockd/gate"
+	"lockd/internal/cilog"
 	"lockd/transport/httpapi/internal/operation"
 	"lockd/transport/httpapi/internal/readmodel"
 )
@@ -28,6 +29,13 @@ type lockInfo struct {
 // isForced reports whether force-unlock sent info: it knows only the ID. Any other unlock repeats the
 // body of its lock.
 func (info *lockInfo) isForced() bool { return info.Operation == "" }
+
+// escapedInfo returns info for a refusal, which Terraform prints into the log of a CI job. Terraform's own IDs are
+// UUIDs, so they stay the same.
+func escapedInfo(info lockInfo) lockInfo {
+	info.ID, info.Operation, info.Who = cilog.Escape(info.ID), cilog.Escape(info.Operation), cilog.Escape(info.Who)
+	return info
+}
 
 // terraformClient is the name of the client in Terraform's holds.
 const terraformClient = readmodel.TerraformClient
@@ -64,7 +72,7 @@ func (h *adapter) lock(x *exchange, r *request) *api.Problem {
 	case p != nil:
 		return p
 	case reply.Result.Code == gate.Occupied:
-		holder := operation.Marshal(holderInfo(reply.Result.Conflicts))
+		holder := operation.Marshal(escapedInfo(holderInfo(reply.Result.Conflicts)))
 		return x.write(http.StatusLocked, reply.Index, api.ContentJSON, holder)
 	default:
 		return x.send(h.executor.Result(&op, reply))

@@ -45,6 +45,13 @@ func TestTerraformLocksWithItsDefaultMethodsAndWithPost(t *testing.T) {
 	}
 }
 
+func TestTerraformPrintsNoCommandOfAnotherUserForACIRunner(t *testing.T) {
+	withNode(t, func(_ *testing.T, h *harness) {
+		h.terraform("LOCK", "lock", "##[a]", `"Operation":"##vso[b]","Who":"##[c]"`).is(200)
+		h.lockState("next").is(423).shows(`"ID":"#\\x23[a]"`, `"Operation":"#\\x23vso[b]"`, `"Who":"#\\x23[c]"`)
+	})
+}
+
 func TestTerraformsMethodsWorkOnTheirOwnPathsAlone(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
 		for _, c := range []struct{ method, path, allow string }{

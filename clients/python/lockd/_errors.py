@@ -27,6 +27,10 @@ class Refused(Error):
     def __str__(self) -> str:
         return f"{self.code}: {describe(self.problem)}"
 
+    def __repr__(self) -> str:
+        """Leaves out the fields with the text of other users, in which a CI runner would obey commands."""
+        return f"{type(self).__name__}({str(self)!r})"
+
 
 class Invalid(Refused, ValueError):
     """An argument is wrong, and nothing was sent. `code` is "invalid_request"."""

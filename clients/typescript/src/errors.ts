@@ -21,6 +21,9 @@ export class Refused extends LockdError {
     this.code = String(problem.code);
     this.removed = problem.removed === true;
     this.freezes = freezesIn(problem);
+    // Node.js prints the enumerable properties of an uncaught error. These contain the text of other users, in which a
+    // CI runner would obey commands.
+    Object.defineProperties(this, { problem: { enumerable: false }, freezes: { enumerable: false } });
   }
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/internal/cilog"
 )
 
 // eventWidths are the widths of the columns. Later events are not known yet, so a
@@ -25,7 +26,7 @@ func (p *Printer) PrintEvent(e client.Event) error {
 			api.Event
 		}{e.ID, e.Event})
 		if err == nil {
-			_, err = fmt.Fprintf(p.Stdout, "%s\n", jsonWithoutCICommands(line))
+			_, err = fmt.Fprintf(p.Stdout, "%s\n", cilog.EscapeJSON(line))
 		}
 		return err
 	case FormatPlain:

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"lockd/api"
+	"lockd/internal/cilog"
 	"lockd/internal/secret"
 )
 
@@ -85,7 +86,7 @@ func IndentedJSON(v any) ([]byte, error) {
 		return nil, err
 	}
 	var indented bytes.Buffer
-	err = json.Indent(&indented, jsonWithoutCICommands(text), "", "  ")
+	err = json.Indent(&indented, cilog.EscapeJSON(text), "", "  ")
 	return append(indented.Bytes(), '\n'), err
 }
 
@@ -93,7 +94,7 @@ func (p *Printer) printTable(w io.Writer, on Screen, t *Table) error {
 	var text strings.Builder
 	if p.Format == FormatPlain {
 		for _, cells := range t.Rows {
-			text.WriteString(withoutCICommands(strings.Map(tabsOnly, strings.Join(cells, "\t"))) + "\n")
+			text.WriteString(cilog.Escape(strings.Map(tabsOnly, strings.Join(cells, "\t"))) + "\n")
 		}
 	} else {
 		text.WriteString(strings.Join(on.Lines(t), ""))

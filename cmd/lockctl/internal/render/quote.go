@@ -6,12 +6,13 @@ import (
 	"strconv"
 	"strings"
 
+	"lockd/internal/cilog"
 	"lockd/internal/refusal"
 )
 
 // Name returns a name as people see it. It is quoted if it would look like another
 // name, or could steer the terminal.
-func Name(name string) string { return withoutCICommands(refusal.Name(name)) }
+func Name(name string) string { return cilog.Escape(refusal.Name(name)) }
 
 // Printable escapes characters that steer the terminal or a CI runner, turn text around or cannot be seen.
 func Printable(text string) string {
@@ -23,7 +24,7 @@ func Printable(text string) string {
 			b.WriteString(strings.Trim(strconv.QuoteRune(r), "'"))
 		}
 	}
-	return withoutCICommands(b.String())
+	return cilog.Escape(b.String())
 }
 
 // QuotedWords returns words as part of a POSIX shell's command line.

@@ -32,6 +32,6 @@ func refuseStale(q *readmodel.Query, a Response) Response {
 	} else {
 		p.Refs = []string{q.Text}
 	}
-	a.Status, a.Body = p.Status, p
+	a.refuse(p)
 	return a
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"lockd/api"
+	"lockd/internal/cilog"
 )
 
 // RetryAfter is how long a client should wait after a response with 429 or 503.
@@ -24,7 +25,20 @@ type Response struct {
 }
 
 // Refusal returns the response that carries p.
-func Refusal(p *api.Problem) Response { return Response{Status: p.Status, Body: p} }
+func Refusal(p *api.Problem) (a Response) {
+	a.refuse(p)
+	return a
+}
+
+// refuse makes a carry p. The detail of p may repeat the text of other users, and becomes the message of an
+// exception that a CI job prints. So refuse escapes the detail, but no other field.
+func (a *Response) refuse(p *api.Problem) {
+	if detail := cilog.Escape(p.Detail); detail != p.Detail {
+		p = new(*p)
+		p.Detail = detail
+	}
+	a.Status, a.Body = p.Status, p
+}
 
 // MarshalOptions replace text that is not UTF-8, which an error message may contain, and sort labels.
 var MarshalOptions = json.JoinOptions(jsontext.AllowInvalidUTF8(true), json.Deterministic(true))

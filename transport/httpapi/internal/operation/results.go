@@ -52,8 +52,7 @@ func (e *Executor) Result(op *Operation, reply *cluster.Reply) Response {
 	case gate.SessionClosed, gate.RunReleased:
 		a.Body = api.ReleasedCount{Released: r.Count}
 	default:
-		p := e.refused(op, r)
-		a.Status, a.Body = p.Status, p
+		a.refuse(e.refused(op, r))
 	}
 	return a
 }
