@@ -23,6 +23,7 @@ const (
 	atomicfile = "internal/atomicfile"
 	attributes = "internal/attributes"
 	backup     = "internal/backup"
+	cilog      = "internal/cilog"
 	coalesce   = "internal/coalesce"
 	turns      = "internal/turns"
 	clusterid  = "internal/clusterid"
@@ -107,7 +108,8 @@ var layers = map[string]layer{
 	},
 	"transport/httpapi": {
 		inside: []string{
-			"api", "cluster", "fsm/access", "fsm/membership", "gate", "web", backup, memberid, usertoken, waitgroup,
+			"api", "cluster", "fsm/access", "fsm/membership", "gate", "web", backup, cilog, memberid, usertoken,
+			waitgroup,
 		},
 		outside: []string{hclog, prom},
 		never:   []string{"log/slog"},
@@ -118,7 +120,7 @@ var layers = map[string]layer{
 		never:   []string{"log", "log/slog"},
 	},
 	"transport/httpapi/internal/operation": {
-		inside: []string{"api", "cluster", "fsm/access", "gate", attributes, refusal,
+		inside: []string{"api", "cluster", "fsm/access", "gate", attributes, cilog, refusal,
 			"transport/httpapi/internal/admission", "transport/httpapi/internal/problem",
 			"transport/httpapi/internal/readmodel"},
 		never: []string{"log", "log/slog"},
@@ -141,14 +143,15 @@ var layers = map[string]layer{
 	},
 	"metrics": {inside: []string{"api", "cluster", "fsm", "gate", memberid}, outside: []string{prom}},
 	"web":     {never: []string{"net/http"}},
+	cilog:     {never: []string{"net", "os", "log", "log/slog"}},
 	secret:    {never: []string{"net", "os", "log", "log/slog"}},
 	textfile: {
 		outside: []string{"golang.org/x/text/encoding/unicode", "golang.org/x/text/transform"},
 		never:   []string{"net", "log", "log/slog"},
 	},
 	"api": {
-		inside: []string{duration},
-		never:  []string{"net/http", "os", "log", "log/slog"},
+		inside: []string{duration, secret},
+		never:  []string{"net/http", "os", "log"}, // it needs log/slog to hide its secrets from a logger
 	},
 	"client": {
 		inside:  []string{"api", joblease, patience, refusal, secret, socket, textfile, usertoken, waitgroup},
@@ -200,7 +203,7 @@ var layers = map[string]layer{
 		never:  []string{"log"},
 	},
 	ctl + "render": {
-		inside:  []string{"api", "client", ctl + "locks", ctl + "lazyregexp", refusal, secret},
+		inside:  []string{"api", "client", ctl + "locks", ctl + "lazyregexp", cilog, refusal, secret},
 		outside: []string{"github.com/mattn/go-runewidth", "golang.org/x/term"},
 		never:   []string{"log"},
 	},
