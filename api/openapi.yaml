@@ -1169,6 +1169,7 @@ paths:
         - {name: verb, in: query, required: true, schema: {type: string, enum: [read, lock, break, admin]}}
         - {name: key, in: query, schema: {type: string}}
         - {name: ref, in: query, schema: {type: string}}
+        - $ref: '#/components/parameters/Consistency'
       responses:
         "200":
           description: The result.
@@ -2353,6 +2354,9 @@ components:
         succeeded_at: {$ref: '#/components/schemas/Time', description: When its last successful job finished (rule 29)}
         failures: {type: integer, format: int64, minimum: 1, description: The failures since then}
         last_failure: {$ref: '#/components/schemas/Failure'}
+        cancelled_at: {$ref: '#/components/schemas/Time', description: 'When its last job ended, if that was neither a success nor a failure. Needs level 6'}
+        cancellation: {$ref: '#/components/schemas/Failure'}
+        may: {type: string, description: 'Your strongest right on it: read, lock or break'}
         failing: {type: boolean, description: Three or more jobs have failed in a row}
         expect: {$ref: '#/components/schemas/Duration', description: The longest time that may pass without a success}
         due_at: {$ref: '#/components/schemas/Time', description: When the next success is due}
@@ -2521,6 +2525,7 @@ components:
         blocked_by: {$ref: '#/components/schemas/BlockedBy'}
         more_blockers: {$ref: '#/components/schemas/MoreBlockers'}
         frozen_by: {$ref: '#/components/schemas/FrozenBy'}
+        blocked_at: {type: array, items: {type: string}, description: 'The reference at which each run in blocked_by is in the way. Absent if that is this one for all'}
         client: {$ref: '#/components/schemas/ClientInfo'}
         promoted_by: {$ref: '#/components/schemas/BrokenBy'}
     SameRun: {type: boolean, description: 'The same run is at work elsewhere: another client holds or waits for the name with this run id (rule 32)'}
@@ -3124,8 +3129,10 @@ components:
           description: >-
             The ancestors of `prefix`, and of `search` taken as a reference, whose tree is held or waited for.
             Only their holds and requests with the scope `tree` count
-        attention: {type: array, items: {$ref: '#/components/schemas/NamedHold'}, description: 'The first 50 tree locks and kept failures among the names, the newest first'}
-        freezes: {type: array, items: {$ref: '#/components/schemas/Freeze'}, description: 'The newest 50 freezes that match, or are above `prefix` or `search`'}
+        attention: {type: array, items: {$ref: '#/components/schemas/NamedHold'}, description: 'The newest 50 kept failures among the names, and then 50 tree locks: the ten newest, and the widest'}
+        kept_count: {type: integer, minimum: 1, description: How many kept failures were found}
+        tree_lock_count: {type: integer, minimum: 1, description: How many tree locks were found}
+        freezes: {type: array, items: {$ref: '#/components/schemas/Freeze'}, description: '50 freezes that match, or are above `prefix` or `search`: the ten newest, and the widest'}
         freeze_count: {type: integer, minimum: 1, description: How many such freezes were found}
         overdue:
           type: array
@@ -3149,6 +3156,8 @@ components:
         succeeded_at: {$ref: '#/components/schemas/Time'}
         failures: {type: integer, format: int64, minimum: 1}
         last_failure: {$ref: '#/components/schemas/Failure'}
+        cancelled_at: {$ref: '#/components/schemas/Time', description: 'When its last job ended, if that was neither a success nor a failure. Needs level 6'}
+        cancellation: {$ref: '#/components/schemas/Failure'}
         failing: {type: boolean}
         expect: {$ref: '#/components/schemas/Duration'}
         due_at: {$ref: '#/components/schemas/Time'}

@@ -23,9 +23,12 @@ type Overview struct {
 	// Above has the references above the prefix, and above the search read as a reference, whose tree is
 	// held or waited for. Their summaries leave out the holds and requests that have the scope Node.
 	Above []Summary `json:"above,omitzero"`
-	// Attention has the first tree locks and kept failures among the names, the newest first.
-	Attention []NamedHold `json:"attention,omitzero"`
-	// Freezes are the newest of FreezeCount freezes among the names and above them.
+	// Attention has the newest of KeptCount kept failures among the names, and then some of TreeLockCount tree locks.
+	Attention     []NamedHold `json:"attention,omitzero"`
+	KeptCount     int         `json:"kept_count,omitzero"`
+	TreeLockCount int         `json:"tree_lock_count,omitzero"`
+	// Freezes are some of FreezeCount freezes among the names and above them. Like the tree locks, they are the ten
+	// newest and then the widest.
 	Freezes     []Freeze `json:"freezes,omitzero"`
 	FreezeCount int      `json:"freeze_count,omitzero"`
 	// Overdue are the first ten of OverdueCount overdue resources whose names match, the longest overdue first.

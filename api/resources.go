@@ -43,6 +43,8 @@ type Resource struct {
 	Holders []NamedHold `json:"holders"`
 	// Freezes are the first on it and above it.
 	Freezes []Freeze `json:"freezes,omitzero"`
+	// May is the caller's strongest right on it: read, lock or break.
+	May string `json:"may,omitzero"`
 	TrackRecord
 }
 
@@ -55,6 +57,10 @@ type TrackRecord struct {
 	Failures    uint32 `json:"failures,omitzero"`
 	LastFailure string `json:"last_failure,omitzero"`
 	Failing     bool   `json:"failing,omitzero"`
+	// CancelledAt is the end of the last job, if that was neither a success nor a failure. Cancellation is the text of
+	// its release. Both need level 6.
+	CancelledAt  time.Time `json:"cancelled_at,omitzero"`
+	Cancellation string    `json:"cancellation,omitzero"`
 	// Expect is the longest time that may pass without a success. It is over at DueAt, and the resource is then
 	// Overdue.
 	Expect  Duration  `json:"expect,omitzero"`

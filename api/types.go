@@ -141,8 +141,10 @@ type Wait struct {
 	Position uint32 `json:"position"`
 	WaitedMS int64  `json:"waited_ms"`
 	Blockers
-	Reason string `json:"reason,omitzero"`
-	Client Client `json:"client"`
+	// BlockedAt has the reference at which each run of BlockedBy is in the way. It is absent if that is this one for all.
+	BlockedAt []string `json:"blocked_at,omitzero"`
+	Reason    string   `json:"reason,omitzero"`
+	Client    Client   `json:"client"`
 	// Request is the request's number, by which a break removes it.
 	Request uint64 `json:"request,omitzero"`
 	Attributes

@@ -215,6 +215,8 @@ func TestEncodingsOfLevel6EqualTheGoldenFiles(t *testing.T) {
 	checkGolden(t, "level6_ending", encode(nil, ending, endingFields))
 	ending = &gate.Ending{Hold: ending.Hold, End: gate.EndReleased, Unfinished: true}
 	checkGolden(t, "level6_ending_unfinished", encode(nil, ending, endingFields))
+	track := &gate.TrackRecord{Name: name, CancelledAt: 7, Cancellation: "exit 143"}
+	checkGolden(t, "level6_track_record", encode(nil, track, trackRecordFields))
 }
 
 func TestEncodingsOfLevel4EqualTheGoldenFiles(t *testing.T) {

@@ -527,6 +527,8 @@ func trackRecordFields(c *coder, x *gate.TrackRecord) {
 	integer(c, 4, &x.SucceededAt)
 	integer(c, 5, &x.Failures)
 	text(c, 6, &x.LastFailure)
+	integer(c, 7, &x.CancelledAt)
+	text(c, 8, &x.Cancellation)
 }
 
 func buildRecordFields(c *coder, x *gate.BuildRecord) {

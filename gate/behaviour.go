@@ -112,4 +112,6 @@ const (
 	writersEndingsLast behaviour = 6
 	// Rule 29: an ending shows that its release has claimed neither a success nor a failure.
 	endingsShowUnfinished behaviour = 6
+	// Rule 29: a resource remembers that its last job was neither a success nor a failure.
+	cancellationsAreTracked behaviour = 6
 )

@@ -116,7 +116,7 @@ func (s *state) mayPass(user User, h *Hold) bool {
 		return h.User == user || s.policy.MayBreak(user, h.Name)
 	case !s.has(hotfixPassesIdleHolds), h.Unrepaired != nil:
 		return false
-	case h.User == user && h.HoldFor > 0 && !h.isKeptFailure(): // its own booking
+	case h.User == user && h.HoldFor > 0 && !h.IsKeptFailure(): // its own booking
 		return true
 	}
 	return h.IsKept() && s.policy.MayBreak(user, h.Name)

@@ -24,8 +24,8 @@ const expiryFailure = "its session expired"
 // IsKept reports whether the hold has outlasted its job.
 func (h *Hold) IsKept() bool { return h.Keep != nil && h.isPersistent() }
 
-// isKeptFailure reports whether the hold is kept because its work has failed.
-func (h *Hold) isKeptFailure() bool { return h.IsKept() && h.Keep.Failure != "" }
+// IsKeptFailure reports whether the hold is kept because its work has failed.
+func (h *Hold) IsKeptFailure() bool { return h.IsKept() && h.Keep.Failure != "" }
 
 // Unrepaired is a kept failure while a retry works on it.
 type Unrepaired struct {
@@ -36,7 +36,7 @@ type Unrepaired struct {
 
 // unrepairedOf returns the kept failure that h is or retries, or nil.
 func (s *state) unrepairedOf(h *Hold) *Unrepaired {
-	if h.isKeptFailure() && s.has(failureOutlastsRetries) {
+	if h.IsKeptFailure() && s.has(failureOutlastsRetries) {
 		return &Unrepaired{Reason: h.Reason, Failure: h.Keep.Failure, Until: h.EndsAt()}
 	}
 	return h.Unrepaired

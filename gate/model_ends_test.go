@@ -235,7 +235,9 @@ func (m *model) endHold(h gate.Hold, end gate.End, by *gate.Breaker) {
 		m.verdict = gate.Failed
 	}
 	m.remember(h, end, by, failure)
-	m.track(h.Name, failure)
+	if m.getsVerdict(h) {
+		m.track(h.Name, failure)
+	}
 	if h.UntilSuccess && !h.Session.IsZero() && m.verdict != gate.Succeeded {
 		h.Window = nil
 	}

@@ -53,6 +53,9 @@ func (m *model) track(name gate.Name, failure string) {
 	case gate.Failed:
 		x.Failures++
 		x.LastFailure = cmp.Or(failure, "its session expired")
+		x.CancelledAt, x.Cancellation = 0, ""
+	default:
+		x.CancelledAt, x.Cancellation = max(m.now, 1), failure
 	}
 	m.tracks[name] = x
 }

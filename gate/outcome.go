@@ -38,5 +38,5 @@ func (op *Release) forHold(h *Hold) Release {
 // spares reports whether g, a part of op, leaves h alone. A repeated clean-up must not lift the failure that its job
 // has left, and neither must that of a retry which has given up waiting.
 func (op *Release) spares(g Give, h *Hold) bool {
-	return op.Claim == NoClaim && g.Token == 0 && h.isKeptFailure()
+	return op.Claim == NoClaim && g.Token == 0 && h.IsKeptFailure()
 }

@@ -284,7 +284,7 @@ func (t *Table) endHold(h *Hold, how holdEnd) {
 	if u := t.unrepairedOf(h); u != nil && isUnfinished { // the next retry must still be told
 		how.failure = cmp.Or(how.failure, u.Failure)
 	}
-	verdict := t.verdictOf(h, &how)
+	verdict, isWork := t.verdictOf(h, &how), t.doesWorkOfName(h)
 	t.freeHold(h)
 	t.dropHold(h)
 	e := eventOf(endEvents[how.end], h, "")
@@ -298,7 +298,9 @@ func (t *Table) endHold(h *Hold, how holdEnd) {
 	ending.Unfinished = how.end == EndReleased && (isUnfinished || how.isTimedOut) && t.has(endingsShowUnfinished)
 	ending.Overlooked = t.isOverlooked(ending, isUnfinished || how.isTimedOut)
 	t.remember(ending, verdict)
-	t.track(h.Name, verdict, how.failure)
+	if isWork {
+		t.track(h.Name, verdict, how.failure)
+	}
 	h = t.withEarnedWindow(h, verdict)
 	if how.keep != nil {
 		t.keep(h, how.keep, how.delay)

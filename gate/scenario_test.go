@@ -197,7 +197,11 @@ func (s *scenario) look(command, word string) (string, error) {
 		return fmt.Sprintf("valid=%t current=%v", valid, current), nil
 	case "record":
 		x := v.TrackRecord(name)
-		return fmt.Sprintf("succeeded=%t failures=%d", x.SucceededAt != 0, x.Failures), nil
+		seen := fmt.Sprintf("succeeded=%t failures=%d", x.SucceededAt != 0, x.Failures)
+		if x.CancelledAt != 0 {
+			seen += " cancelled"
+		}
+		return seen, nil
 	case "history":
 		return historySeen(v.History(name)), nil
 	}

@@ -37,7 +37,7 @@ type Search struct {
 }
 
 // NeedsAttention reports whether the hold is a tree lock, or was kept after a failure.
-func (h *Hold) NeedsAttention() bool { return h.isTreeLock() || h.isKeptFailure() }
+func (h *Hold) NeedsAttention() bool { return h.isTreeLock() || h.IsKeptFailure() }
 
 // Summaries describes the names that are in use and that the reader may read, in no useful order. It
 // takes a few microseconds for each record. partial says that it has reached search.Most; the

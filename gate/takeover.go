@@ -11,7 +11,7 @@ func (r *Request) isForSession() bool {
 
 // takesOver reports whether the request would begin work under own, a hold of its run.
 func (r *Request) takesOver(own *Hold) bool {
-	if own.isKeptFailure() {
+	if own.IsKeptFailure() {
 		return !r.Extend
 	}
 	return own.isPersistent() && r.isForSession()

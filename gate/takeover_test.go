@@ -65,7 +65,7 @@ func TestAFailedRetryRestoresTheReasonAndTheEnd(t *testing.T) {
 	retry.Reason = "build 8"
 	l.apply(retry, Acquired)
 	l.Apply(&Command{Session: l.session, Op: &CloseSession{}}, 60_000)
-	if h := l.shop(); h == nil || h.Reason != "build 7" || h.EndsAt() != before.EndsAt() || !h.isKeptFailure() {
+	if h := l.shop(); h == nil || h.Reason != "build 7" || h.EndsAt() != before.EndsAt() || !h.IsKeptFailure() {
 		t.Errorf("%+v has become %+v", before, h)
 	}
 }

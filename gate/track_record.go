@@ -24,6 +24,10 @@ type TrackRecord struct {
 	// Failures counts the failures since then.
 	Failures    uint32
 	LastFailure string
+	// CancelledAt is the end of the last job if that was neither a success nor a failure, and otherwise zero.
+	// Cancellation is the text of its release.
+	CancelledAt  Wall
+	Cancellation string
 }
 
 // DueAt returns when the resource becomes overdue, or zero.
@@ -52,8 +56,12 @@ var trackRecordOfText = &cowtree.Order[string, *TrackRecord]{
 }
 
 func hashTrackRecord(x *TrackRecord) uint64 {
-	return hashStart.word(12).name(x.Name).word(uint64(x.Expect)).word(uint64(x.ExpectedSince)).
-		word(uint64(x.SucceededAt)).word(uint64(x.Failures)).text(x.LastFailure).sum()
+	hash := hashStart.word(12).name(x.Name).word(uint64(x.Expect)).word(uint64(x.ExpectedSince)).
+		word(uint64(x.SucceededAt)).word(uint64(x.Failures)).text(x.LastFailure)
+	if x.CancelledAt != 0 {
+		hash = hash.word(uint64(x.CancelledAt)).text(x.Cancellation)
+	}
+	return hash.sum()
 }
 
 func (s *state) trackRecord(n Name) TrackRecord {
@@ -74,18 +82,23 @@ func (s *state) setTrackRecord(x TrackRecord) {
 	}
 }
 
-// track adds the verdict of a job to the record of its name, if that is a resource.
+// track adds the end of a job to the record of its name, if that is a resource.
 func (t *Table) track(n Name, verdict Verdict, failure string) {
-	if verdict == 0 || t.resource(n) == nil || !t.has(jobsAreTracked) {
+	isTracked := t.has(cancellationsAreTracked) || verdict != 0 && t.has(jobsAreTracked)
+	if !isTracked || t.resource(n) == nil {
 		return
 	}
 	x := t.trackRecord(n)
-	if verdict == Succeeded {
+	x.CancelledAt, x.Cancellation = 0, ""
+	switch verdict {
+	case Succeeded:
 		x.SucceededAt = t.now
 		x.Failures, x.LastFailure = 0, ""
-	} else {
+	case Failed:
 		x.Failures = min(x.Failures, math.MaxUint32-1) + 1
 		x.LastFailure = cmp.Or(failure, expiryFailure)
+	default:
+		x.CancelledAt, x.Cancellation = max(t.now, 1), failure
 	}
 	t.setTrackRecord(x)
 }

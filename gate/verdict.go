@@ -21,13 +21,15 @@ func (s *state) worksBesideFailure(h *Hold) bool {
 	if h.Limit > 0 && s.has(slotsAreNoRepairs) {
 		return false
 	}
-	isKeptHere := func(other *Hold) bool { return other.Name == h.Name && other.isKeptFailure() }
+	isKeptHere := func(other *Hold) bool { return other.Name == h.Name && other.IsKeptFailure() }
 	return h.Through != "" && slices.ContainsFunc(s.holdsCovering(h.Name), isKeptHere)
 }
 
+func (s *state) doesWorkOfName(h *Hold) bool { return h.isJob() && !s.worksBesideFailure(h) }
+
 func (s *state) verdictOf(h *Hold, how *holdEnd) Verdict {
 	switch {
-	case !h.isJob(), s.worksBesideFailure(h):
+	case !s.doesWorkOfName(h):
 		return 0
 	case how.end == EndExpired && s.counters.IsFrozen(): // a thaw cannot know how the jobs of a backup have ended
 		return 0

@@ -90,6 +90,8 @@ type Blockers struct {
 	// BlockedBy has each run once: first those that hold, then those that are ahead; at
 	// most MaxBlockers.
 	BlockedBy []Owner
+	// At has for each of them the text of a name at which it is in the way. It is nil for a deferred request.
+	At []string
 	// More says that there are more, or that the search was ended because it took long.
 	More bool
 	// Hidden says that the request also waits at names that the reader may not read.
@@ -206,7 +208,7 @@ func (v *View) BlockedBy(r *Request) Blockers {
 				return h.Owner()
 			})
 			if s.isFull(b.claim, i) {
-				s.sharers(w.Name, func(h *Hold) bool { return b.look(h.Owner()) })
+				s.sharers(w.Name, func(h *Hold) bool { return b.look(h.Owner(), w.Name.Text) })
 			}
 		default:
 			b.found.Hidden = true
@@ -221,11 +223,11 @@ func (v *View) BlockedBy(r *Request) Blockers {
 				return x.Owner()
 			}
 			searchBlockers(&b, &s.requests[w.Name.Kind], w, r.Place, runOf)
-			ahead := func(x queueEntry) bool { return x.Place.before(r.Place) && b.look(runOf(x)) }
+			ahead := func(x queueEntry) bool { return x.Place.before(r.Place) && b.look(runOf(x), w.Name.Text) }
 			s.rivals(r.Limit, w.Name, ahead)
 			for l := range s.linesAgainst(&s.selectors, w, r.Limit > 1) {
 				l.scan(ahead)
-				if goesOn := b.look(Owner{}); !goesOn {
+				if goesOn := b.look(Owner{}, ""); !goesOn {
 					break
 				}
 			}
@@ -250,14 +252,15 @@ func (b *blockerSearch) addFreezes(freezes []FreezeRecord) {
 	}
 }
 
-// look adds a run, and reports whether the search goes on.
-func (b *blockerSearch) look(run Owner) bool {
+// look adds a run that is in the way at a name, and reports whether the search goes on.
+func (b *blockerSearch) look(run Owner, at string) bool {
 	b.looks++
 	switch isNew := run.Run != "" && run != b.Owner() && !slices.Contains(b.found.BlockedBy, run); { // a closed name has no run
 	case b.looks > maxLooks, isNew && len(b.found.BlockedBy) == MaxBlockers:
 		b.found.More = true
 	case isNew:
 		b.found.BlockedBy = append(b.found.BlockedBy, run)
+		b.found.At = append(b.found.At, at)
 	}
 	return !b.found.More
 }
@@ -274,11 +277,11 @@ func searchBlockers[E entry[indexKey, T], T indexed](b *blockerSearch, x *confli
 			if key := item.indexKey(); key.text != text || !key.place.before(end) {
 				break
 			}
-			if goesOn := b.look(runOf(item)); !goesOn {
+			if goesOn := b.look(runOf(item), text); !goesOn {
 				return false
 			}
 		}
-		return b.look(Owner{})
+		return b.look(Owner{}, "")
 	}
 	for _, m := range conflictingModes(w.Mode) {
 		if !at(m, Node, w.Name.Text) || !at(m, Tree, w.Name.Text) {
@@ -292,9 +295,9 @@ func searchBlockers[E entry[indexKey, T], T indexed](b *blockerSearch, x *confli
 	}
 	x.conflictingBelow(w, func(item T) bool {
 		if !item.indexKey().place.before(end) {
-			return b.look(Owner{})
+			return b.look(Owner{}, "")
 		}
-		return b.look(runOf(item))
+		return b.look(runOf(item), item.indexKey().text)
 	})
 }
 

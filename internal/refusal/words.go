@@ -39,9 +39,9 @@ func By(user, from string) string {
 
 // Client says which program on which machine holds or waits.
 func Client(c api.Client) string {
-	text := c.Name
-	if c.Host != "" {
-		text += "@" + c.Host
+	text := c.Name + c.Host
+	if c.Name != "" && c.Host != "" {
+		text = c.Name + "@" + c.Host
 	}
 	if c.PID != 0 {
 		text += " (pid " + strconv.FormatUint(uint64(c.PID), 10) + ")"

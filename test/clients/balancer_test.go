@@ -21,7 +21,7 @@ var balancedTTL = real.ByLength(measuredTTL, time.Minute)
 // A balanced trial has HAProxy, as its recipe configures it, before three nodes with TLS.
 type balanced struct {
 	*trial
-	partition *partition
+	partition *real.Partition
 	// routes lead from HAProxy to the nodes.
 	routes map[*real.Node]*real.Proxy
 	dir    string
@@ -67,7 +67,7 @@ func (b *balanced) cutOff(mode, fault string) {
 		b.idle(5 * time.Second)
 	}
 
-	b.partition.cut(victim)
+	b.partition.Cut(victim)
 	b.Await(patience, "the node is cut off", func() bool { return !victim.Ready() })
 	b.must(blocker.Release(b.Context()))
 	released := time.Now()
@@ -86,7 +86,7 @@ func (b *balanced) cutOff(mode, fault string) {
 
 func newBalanced(t *testing.T) *balanced {
 	x := &trial{T: t, Cluster: real.NewClosed(t, binaries, 3, "--proxy=127.0.0.1")}
-	b := &balanced{trial: x, partition: newPartition(x), routes: make(map[*real.Node]*real.Proxy), dir: t.TempDir()}
+	b := &balanced{trial: x, partition: x.NewPartition(), routes: make(map[*real.Node]*real.Proxy), dir: t.TempDir()}
 	x.ServeTLS()
 	for _, n := range x.Nodes {
 		if b.routes[n] = real.StartProxy(t, hostOf(n)); real.Long() {

@@ -281,10 +281,10 @@ func TestClientsOfAFollowerMakeNoConnectionWhenTheLeaderDies(t *testing.T) {
 
 func TestClientsOfACutOffFollowerKeepLockAndPlace(t *testing.T) {
 	inEachLanguageCalmly(t, func(x *trial) {
-		p := newPartition(x)
+		p := x.NewPartition()
 		x.StartAll()
 		f := x.settleAtFollower()
-		p.cut(f.follower)
+		p.Cut(f.follower)
 		x.Await(patience, "the follower is cut off", func() bool { return !f.follower.Ready() })
 		x.idle(2 * measuredTTL)
 		f.wantLockAndPlace()

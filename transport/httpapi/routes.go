@@ -68,7 +68,7 @@ func (s *Server) userRoutes() []route {
 	logins := &loginHandler{auth: s.auth, codes: loginCodes{codes: make(map[string]loginCode)}}
 	return []route{
 		{"GET /v1/access", anyUser, getAccess, nil, read},
-		{"GET /v1/can", anyUser, getPermission, nil, []string{"user", "verb", "key", "ref"}},
+		{"GET /v1/can", anyUser, getPermission, nil, []string{"user", "verb", "key", "ref", "consistency"}},
 		{"GET /v1/users", admin, listUsers, nil, page},
 		{"GET /v1/users/{name}", admin, getUser, nil, read},
 		{"POST /v1/users", admin, nil, users.addUser, nil},

@@ -7,6 +7,7 @@
 //   view=timeline          the timeline in place of the list
 //   of or ofkey            its tree or key; range and until choose its time
 //   search, order, skip    the list
+//   all                    the kind of urgent items that is not cut short
 //   open                   an open branch of the tree; it may be repeated
 //   key or ref, after      the chosen lock, and a page of its queue
 
@@ -22,8 +23,9 @@ export function link(changes) {
   return `#${next}`.replaceAll("%2F", "/");
 }
 
-export const linkToView = (view) =>
-  link({ view, older: "", group: "", state: "", skip: "", of: "", ofkey: "", until: "" });
+// linkToView drops the search, which would hide most of the other view.
+export const linkToView = (view, changes) =>
+  link({ view, search: "", all: "", older: "", group: "", state: "", skip: "", of: "", ofkey: "", until: "", ...changes });
 
 export const linkToTimeline = ({ key, ref }, search) =>
   link({ view: "timeline", of: ref, ofkey: key, search, skip: "", key: "", ref: "" });
@@ -37,10 +39,4 @@ export const linkToLock = ({ key, ref }) => link({ key, ref, after: "" });
 export function chosenName() {
   const { key, ref } = Object.fromEntries(address());
   return key ? { key } : ref ? { ref } : null;
-}
-
-// parseFilter divides a search into conditions on labels and other words.
-export function parseFilter(search) {
-  const all = search.split(/\s+/).filter(Boolean), isCondition = (word) => /^[a-z][a-z0-9_.-]*[!~]?=./.test(word);
-  return { where: all.filter(isCondition), words: all.filter((word) => !isCondition(word)) };
 }

@@ -1,4 +1,5 @@
-// Calls of the HTTP API. An error has the code of the problem, or none if the node did not answer.
+// Calls of the HTTP API. An error has the code of the problem, or none if the node did not answer. Its isInDoubt
+// says that the call may have changed something.
 
 const timeoutMS = 8000;
 
@@ -26,11 +27,12 @@ export async function send(method, path, body) {
     });
     answer = await response.json();
   } catch {
-    throw new Error("This node does not answer.");
+    throw Object.assign(new Error("This node does not answer."), { isInDoubt: method !== "GET" });
   }
   if (response.ok) return answer;
   const detail = answer.detail ?? `status ${response.status}`;
-  throw Object.assign(new Error(`${detail[0].toUpperCase()}${detail.slice(1)}.`), { code: answer.code });
+  const isInDoubt = method !== "GET" && [undefined, "outcome_unknown", "internal"].includes(answer.code);
+  throw Object.assign(new Error(`${detail[0].toUpperCase()}${detail.slice(1)}.`), { code: answer.code, isInDoubt });
 }
 
 // get leaves out empty parameters, and repeats one for each item of an array.

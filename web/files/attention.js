@@ -1,57 +1,67 @@
 // What needs a person: overdue jobs, failing devices, freezes, tree locks, kept failures, and the losses of
 // the last hour. It stands above the list, and is short enough for the first screen of a phone.
 
-import { linkToLock, linkToView } from "./address.js";
+import { address, link, linkToLock, linkToView } from "./address.js";
 import { unknownName } from "./coverage.js";
 import { h } from "./dom.js";
 import { joined, nameText, number, ownReason, path, separated, sub, text, timeLeft } from "./format.js";
 import { freezeInBrief } from "./freeze.js";
+import { firstLosses, omittedLosses } from "./losses.js";
 import { failuresInBrief, successInBrief } from "./record.js";
 
-// Beyond maxDescribed of a kind, only the names are shown.
-const maxDescribed = 2;
+// Beyond maxDescribed of a kind, only the names are shown, and beyond maxNamed only their number.
+const maxDescribed = 2, maxNamed = 5;
 // The names of the newest maxChecked freezes, and of as many tree locks, are checked for typos.
-const maxChecked = 5;
+const maxChecked = 5, maxMistyped = 3;
 
 const lockLink = (record) => h("a", { href: linkToLock(record) }, path(nameText(record)));
 
 const item = (kind, label, ...children) => h("li", { class: kind, "data-key": label }, h("b", {}, label), h("div", {}, children));
 
-function records(kind, label, list, describe, total = list.length) {
-  const rest = list.slice(maxDescribed);
-  return list.length > 0 && item(kind, label, list.slice(0, maxDescribed).map((record) =>
+// records takes the first of total records. Its link leads to the list at href, or else shows all that the page has.
+function records(kind, label, list, total, describe, href) {
+  const isUncut = address().get("all") === label;
+  const shown = isUncut ? list : list.slice(0, maxNamed), named = shown.slice(maxDescribed);
+  const more = total > shown.length && `and ${number(total - shown.length)} more`;
+  return list.length > 0 && item(kind, label, shown.slice(0, maxDescribed).map((record) =>
     h("div", {}, lockLink(record), record.scope === "tree" && " and all below", sub(describe(record)))),
-  rest.length > 0 && h("div", {}, "Also ", separated(", ", rest.map(lockLink)),
-    total > list.length && ` and ${number(total - list.length)} more`));
+  named.length > 0 && h("div", {}, "Also ", separated(", ", named.map(lockLink)), " ",
+    more && (isUncut ? `${more}, which a search finds` : h("a", { href: href ?? link({ all: label }) }, more))));
 }
 
 const holdInLine = (hold) =>
   joined(text(hold.failure), ownReason(hold), hold.user, hold.ends_at ? `${timeLeft(hold.ends_at)} left` : "no end");
 
-// widestFirst keeps a frozen tree ahead of devices that are out of service.
-const widestFirst = (freezes) => [...freezes].sort((a, b) => a.ref.split("/").length - b.ref.split("/").length);
+// widestFirst keeps a frozen or locked tree ahead of devices that are out of service.
+const widestFirst = (trees) => trees.toSorted((a, b) => a.ref.split("/").length - b.ref.split("/").length);
 
 export const troubledResources = ({ overdue = [], overdue_count, failing = [], failing_count }) => [
-  records("failed", "Overdue", overdue, successInBrief, overdue_count),
-  records("failed", "Keeps failing", failing, failuresInBrief, failing_count),
+  records("failed", "Overdue", overdue, overdue_count, successInBrief, linkToView("jobs", { state: "overdue" })),
+  records("failed", "Keeps failing", failing, failing_count, failuresInBrief,
+    linkToView("resources", { state: "failing" })),
 ];
 
 // mistyped lists the freezes and tree locks that cover no known name.
-async function mistyped(freezes, holds) {
-  const treeLocks = holds.filter((hold) => hold.scope === "tree");
+async function mistyped(freezes, treeLocks) {
   const refs = new Set([...freezes.slice(0, maxChecked), ...treeLocks.slice(0, maxChecked)].map(({ ref }) => ref));
-  const warnings = await Promise.all([...refs].map((ref) => unknownName(ref, lockLink({ ref }))));
-  return warnings.some(Boolean) &&
-    item("failed", "Covers no known name", warnings.map((warning) => warning && h("div", {}, warning)));
+  const warnings = (await Promise.all([...refs].map((ref) => unknownName(ref, lockLink({ ref }))))).filter(Boolean);
+  return warnings.length > 0 && item("failed", "Covers no known name",
+    warnings.slice(0, maxMistyped).map((warning) => h("div", {}, warning)),
+    warnings.length > maxMistyped && `and at least ${warnings.length - maxMistyped} more`);
 }
 
-export const attention = async ({ attention: holds = [], freezes = [], freeze_count, ...rest } = {}, losses = []) => [
-  await mistyped(freezes, holds),
-  troubledResources(rest),
-  records("frozen", "Frozen", widestFirst(freezes), freezeInBrief, freeze_count),
-  records("locked", "Tree locks", holds.filter((hold) => !hold.failure), holdInLine),
-  records("failed", "Kept after a failure", holds.filter((hold) => hold.failure), holdInLine),
-  losses.length > 0 && item("lost", "Lost in the last hour",
-    separated(", ", losses.map((loss) => [lockLink(loss), h("span", { class: "sub" }, ` ${loss.end}`)])),
-    " ", h("a", { class: "sub", href: linkToView("losses") }, "List all")),
-];
+export async function attention(page = {}, losses) {
+  const { attention: holds = [], freezes = [] } = page;
+  const { kept = [], trees = [] } = Object.groupBy(holds, (hold) => (hold.kept && hold.failure ? "kept" : "trees"));
+  return [
+    await mistyped(freezes, trees),
+    troubledResources(page),
+    records("frozen", "Frozen", widestFirst(freezes), page.freeze_count, freezeInBrief),
+    records("failed", "Kept after a failure", kept, page.kept_count, holdInLine),
+    records("locked", "Tree locks", widestFirst(trees), page.tree_lock_count, holdInLine),
+    losses.list.length > 0 && item("lost", "Lost in the last hour",
+      separated(", ", firstLosses(losses).map((loss) => [lockLink(loss), h("span", { class: "sub" }, ` ${loss.end}`)])),
+      " ", omittedLosses(losses), " ", h("a", { class: "sub", href: linkToView("losses") }, "List all")),
+    page.partial && item("locked", "Incomplete", "The table is too large to scan, so more may need attention."),
+  ];
+}

@@ -4,6 +4,7 @@ import { pathOf, send } from "./api.js";
 import { ask, reasonField } from "./dialog.js";
 import { h } from "./dom.js";
 import { duration, fact, finished, holder, linked, nameText, path, text, time } from "./format.js";
+import { firstWaiter, otherObstacles } from "./obstacles.js";
 
 // blockedFacts takes the history of the name, which may no longer contain the hold.
 export function blockedFacts(hold, endings) {
@@ -26,6 +27,7 @@ const endingOf = (hold, endings) => endings.find(({ token }) => token === hold.t
   endings.find(({ end, acquired_at }) => end === "broken" && hold.ended === end && acquired_at === hold.acquired_at);
 
 function result(hold, ending) {
+  if (ending?.unfinished) return h("b", { class: "warn" }, "cancelled", ending.failure && [": ", text(ending.failure)]);
   if (ending?.failure) return h("b", { class: "bad" }, "failed: ", text(ending.failure));
   if (hold.until_success && hold.min_hold_until) return h("b", { class: "good" }, "succeeded");
   if (hold.ended === "closed") return "stopped without a result";
@@ -33,12 +35,13 @@ function result(hold, ending) {
   return h("b", { class: "warn" }, finished(hold));
 }
 
-export function askToUnblock(name, hold, endings) {
+export function askToUnblock(name, hold, state, endings) {
   ask({
     title: ["Unblock ", path(nameText(name)), "?"],
-    facts: [blockedFacts(hold, endings), h("p", {}, "The job can then run again. ",
-      hold.stopping_run_id ? "A waiting run still waits for the broken one to stop. " : "A waiting run starts at once. ",
-      "Repeat the job with its min-hold, or a later attempt runs it once more.")],
+    facts: [blockedFacts(hold, endings),
+      h("dl", {}, firstWaiter(state), otherObstacles(state, ({ token }) => token === hold.token)),
+      h("p", {}, "This cancels the min-hold, which keeps the job from running again. ",
+        "Repeat the job with its min-hold, or a later attempt runs it once more.")],
     fields: reasonField("Your reason, for the list of breaks"),
     confirm: "Unblock", gone: "This name has already been unblocked.",
     async act({ reason }) {

@@ -5,15 +5,17 @@
 import { get, pathOf, send } from "./api.js";
 import { ask, reasonField } from "./dialog.js";
 import { h } from "./dom.js";
-import { count, duration, fact, holder, linked, nameText, ownReason, path, text, time } from "./format.js";
+import { duration, fact, holder, linked, nameText, ownReason, path, text, time } from "./format.js";
+import { firstWaiter, otherObstacles } from "./obstacles.js";
 
 // From this level, a break waits maxStoppingMS for the holder to let go, and keeps its min-hold (rules 20 and 33).
 const levelOfStopping = 6, maxStoppingMS = 10000;
 
-// askToBreak takes the state of the lock, the summaries of the references below it, and the cluster's level.
-export async function askToBreak(name, hold, { state, below = [], level, reason }) {
+// askToBreak takes the state of the lock and the cluster's level.
+export async function askToBreak(name, hold, { state, level, reason }) {
   // Only users who may read all names see the sessions of others.
   const session = hold.session ? await get(`sessions/${hold.session}`).catch(() => null) : { lock_delay_ms: 0 };
+  const afterwards = delay(hold, session, level);
   ask({
     title: ["Break this hold of ", path(nameText(name)), "?"],
     facts: h("dl", {}, holdInBrief(hold),
@@ -22,7 +24,8 @@ export async function askToBreak(name, hold, { state, below = [], level, reason 
         ? "is told within a keepalive. lockctl run then stops its command. Until then the work continues."
         : "is not told, because the hold has no session. If it is still running, it continues."),
       hold.min_hold_until && !hold.until_success && excludes(hold) && fact("Its min-hold", minHold(hold, level)),
-      fact("Next", next(hold, state, below), delay(hold, session, level)),
+      afterwards && fact("Then", afterwards),
+      firstWaiter(state), otherObstacles(state, ({ token }) => token === hold.token),
       fact("Token", `${hold.token}. A later holder has a different token and is not affected.`)),
     fields: reasonField("Your reason, for the history of the lock", true, reason),
     confirm: "Break", isDangerous: true, gone: "This hold has already ended.",
@@ -41,8 +44,7 @@ export function askToLift(name, hold, reason) {
   ask({
     title: ["Release ", path(nameText(name)), " for its owner?"],
     facts: h("dl", {}, holdInBrief(hold),
-      fact("Then", hold.failure ? "The failure counts as repaired." : "Its owner is not told.",
-        " The history names you.")),
+      fact("Then", !hold.failure && "Its owner is not told. ", "The history names you."), failuresStay(hold)),
     fields: reasonField("Your reason, for the history of the lock", true, reason),
     confirm: "Release", gone: "This hold has already ended.",
     async act({ reason }) {
@@ -80,6 +82,10 @@ export function askToPromote(name, wait) {
   });
 }
 
+// failuresStay is for the release of a kept failure, which is no success of a job (rule 29).
+export const failuresStay = ({ failure, scope }) => failure && scope &&
+  fact("Alarms", "On a resource, the count of failures and “Keeps failing” stay until a job on it succeeds.");
+
 const waitInBrief = (wait) => [
   fact("Waiter", holder(wait)),
   wait.reason && fact("Reason", linked(wait.reason)),
@@ -94,14 +100,6 @@ export const holdInBrief = (hold) => [
   reasonAndFailure(hold),
   fact("Held for", `${duration(hold.held_ms)}, since `, time(hold.acquired_at)),
 ];
-
-function next(hold, state, below) {
-  const first = state.waiters.find((wait) => wait.position === 1) ?? state.waiting_above?.[0];
-  const waiting = state.waiter_count + (hold.scope === "tree" ? below.reduce((sum, other) => sum + other.waiter_count, 0) : 0);
-  if (!first) return waiting ? `At least ${count(waiting, "request")} may continue.` : "No request waits for it.";
-  const hasOthers = !state.key && first.blocked_by.some((run) => run !== hold.run_id);
-  return [holder(first), hasOthers ? ", which also waits for others." : "."];
-}
 
 // excludes reports whether a min-hold and a lock delay apply to a hold.
 const excludes = ({ mode, limit }) => mode === "exclusive" || limit > 0;
@@ -121,10 +119,10 @@ function delay(hold, session, level) {
   const delayMS = excludes(hold) && session ? session.lock_delay_ms : 0;
   const waitsForOwner = level >= levelOfStopping && hold.session && delayMS < maxStoppingMS;
   if (waitsForOwner) {
-    return [` The lock stays blocked until its owner has stopped, for ${duration(maxStoppingMS)} at most.`,
+    return [`The lock stays blocked until its owner has stopped, for ${duration(maxStoppingMS)} at most.`,
       mayHaveDelay && " A lock delay can make that longer.",
       delayMS > 0 && ` If it stops sooner, its lock delay of ${duration(delayMS)} follows.`];
   }
-  if (mayHaveDelay) return " If the holder has a lock delay, the lock stays blocked for that time first.";
-  return delayMS > 0 && ` The lock stays blocked for ${duration(delayMS)} first.`;
+  if (mayHaveDelay) return "If the holder has a lock delay, the lock stays blocked for that time first.";
+  return delayMS > 0 && `The lock stays blocked for ${duration(delayMS)} first.`;
 }

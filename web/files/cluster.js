@@ -48,7 +48,8 @@ export function withoutLeader(status) {
   }
   const missing = status.members.filter((member) => member.suffrage === "voter" && !member.healthy);
   const names = separated(" and ", missing.map((member) => linkToNode(member, member.id) || member.id));
-  return [h("b", {}, "Next: start lockd on ", names, ", or repair the network."),
+  return [h("b", {}, "Next: open this page on ", names, "."),
+    ` If it has a leader there, only ${status.node} is cut off: repair the network. Otherwise start lockd there.`,
     " No data is lost that way, but running jobs are stopped when they cannot renew their locks. ",
     command("lockctl status"), " says what fails. Only if their disks are gone for good, stop lockd on ",
     `${status.node} and run `, command("sudo lockd recover"), " there. It shows a plan and changes nothing."];
@@ -66,7 +67,7 @@ export async function cluster(status) {
   });
   const nodes = [
     h("h1", {}, quorum(status).words),
-    sub(status.leader ? `${status.leader.id} leads in term ${status.term}. ` : "There is no leader. ", `As ${status.node} sees it`, since && [", which has run since ", time(since)], "."),
+    sub(status.leader ? `${status.leader.id} leads in term ${status.term}. ` : "No leader is known. ", `As ${status.node} sees it`, since && [", which has run since ", time(since)], "."),
     h("h2", {}, "Nodes"),
     h("div", { class: "wide" }, table("Nodes",
       ["Node", "Role", "Lag", "Disk free", "Fsync", "Round trip", "Version", "Clients", "Peers"], [],

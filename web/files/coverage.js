@@ -4,8 +4,8 @@ import { linkToLock } from "./address.js";
 import { get } from "./api.js";
 import { checkField, setField } from "./dialog.js";
 import { h } from "./dom.js";
-import { blockedUntil, count, number, path, program, separated } from "./format.js";
-import { hasWildcard, isKnown, likelyNames, readCoverage } from "./names.js";
+import { blockedUntil, count, holder, number, path, program, rule, separated } from "./format.js";
+import { hasWildcard, isKnown, likelyNames, mayRead, readCoverage } from "./names.js";
 
 const maxNames = 8, maxRunning = 3;
 
@@ -24,6 +24,11 @@ export async function unknownName(ref, heading, linkTo = linkToLock) {
 }
 
 export const alarm = (words) => words && h("div", { class: "notice alarm", "data-key": "alarm" }, h("p", {}, words));
+
+// missingRule keeps a name that the user may not read from looking quiet. It returns false if the user may.
+export const missingRule = async (name) => Boolean(name.key ?? name.ref) && !await mayRead(name) &&
+  alarm([h("b", { class: "bad" }, "▲ You may not read ", path(name.key ?? name.ref), "."),
+    " The page shows only what your rules allow. You need a rule such as ", rule("read", name), "."]);
 
 // wildcardNote explains why a search has found nothing.
 export const wildcardNote = (search = "") =>
@@ -53,6 +58,14 @@ export async function coveragePreview({ ref: typed }) {
     running.length > 0 && h("p", {}, h("b", {}, "Running now: "), firstOf(running, work.running_count), "."), keys);
 }
 
+// persistentHolds warns a request for a tree of the holds that no job will end.
+export async function persistentHolds(ref) {
+  const { persistent = [], persistent_count } = await get("work", { ref, consistency: "stale" });
+  const shown = persistent.slice(0, maxRunning).map((hold) => [path(hold.ref), " by ", holder(hold)]);
+  return shown.length > 0 && h("p", { class: "warn" }, h("b", {}, "▲ Held without a job: "),
+    firstOf(shown, persistent_count), ". Have that released first. Your request gives up after an hour.");
+}
+
 // keysInUse warns of the keys that look as if they were in the tree ref, or returns false.
 export async function keysInUse(ref) {
   const read = (prefix, limit) =>
@@ -69,6 +82,6 @@ export async function requireKnown(ref, anyway) {
   if (anyway) return;
   const coverage = await readCoverage(ref).catch(() => null);
   if (coverage?.names.length === 0) {
-    throw new Error("Nothing was changed. Correct the name, or choose to use it anyway.");
+    throw new Error("It was not sent. Correct the name, or choose to use it anyway.");
   }
 }

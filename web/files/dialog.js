@@ -4,6 +4,7 @@ import { byID, h, update } from "./dom.js";
 import { path } from "./format.js";
 
 const typingMS = 200;
+const otherValues = "It has other values, so it was not sent. Restore them, or cancel and look at the lock.";
 
 const valuesOf = (form) => Object.fromEntries([...new FormData(form)].map(([name, value]) => [name, value.trim()]));
 
@@ -19,18 +20,23 @@ export function ask({ title, facts, fields, confirm, isDangerous, gone, preview,
   byID("action-fields").replaceChildren(h("div", {}, fields)); // update would keep what was typed last time
   Object.assign(button, { disabled: false, className: isDangerous ? "danger" : "primary" });
   byID("action-cancel").onclick = () => dialog.close();
+  // doubtful has the values of a try that may have worked. A repeat would keep them, whatever it asked for.
+  let doubtful;
   const submit = async (event) => {
     event.preventDefault();
     button.disabled = true;
     const values = valuesOf(form);
     const isStillShown = () => form.onsubmit === submit;
     try {
+      if (doubtful && doubtful !== JSON.stringify(values)) throw new Error(otherValues);
       update("said", await act(values));
       if (isStillShown()) dialog.close();
     } catch (error) {
       if (!isStillShown()) return;
       button.disabled = error.code === "not_held";
-      update("action-error", button.disabled ? `${gone} Nothing was changed.` : path(error.message));
+      update("action-error", doubtful && "Your first try may have worked. As for this one: ",
+        button.disabled ? gone : path(error.message), error.isInDoubt && " It may have worked. You can try again.");
+      if (error.isInDoubt) doubtful = JSON.stringify(values);
     }
   };
   form.onsubmit = submit;

@@ -53,6 +53,9 @@ export const path = (s) =>
 // plainPath is path for places that take no elements. It puts a left-to-right mark before each slash.
 export const plainPath = (s) => visible(s).replaceAll("/", "\u200e/");
 
+// byName puts dev-2 before dev-10.
+export const byName = new Intl.Collator(undefined, { numeric: true }).compare;
+
 export const nameText = (name) => name.key ?? name.ref;
 
 // separated puts the separator between the parts that are not empty.
@@ -63,6 +66,7 @@ export const joined = (...parts) => separated(" · ", parts);
 
 export const sub = (...children) => h("div", { class: "sub" }, children);
 export const fact = (term, ...description) => [h("dt", {}, term), h("dd", {}, description)];
+export const rule = (verb, { key, ref }) => h("code", {}, `${verb} `, path(key ? `key:${key}` : ref));
 export const commands = (...lines) => h("div", { class: "commands" }, lines.filter(Boolean).map((line) => h("code", {}, path(line))));
 
 // program names the program and host of a hold, request or ending. The run id stands in if it has neither.

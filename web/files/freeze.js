@@ -5,8 +5,9 @@ import { get, send } from "./api.js";
 import { coveragePreview, requireKnown } from "./coverage.js";
 import { ask, choiceField, reasonField, refField } from "./dialog.js";
 import { h } from "./dom.js";
-import { count, duration, endOf, fact, joined, linked, path, program, text, time, timeLeft } from "./format.js";
+import { duration, endOf, fact, joined, linked, path, program, text, time, timeLeft } from "./format.js";
 import { endChoices, newID, timeLost } from "./hold.js";
+import { firstWaiter, otherObstacles } from "./obstacles.js";
 
 const author = (freeze) => freeze.user ?? program(freeze);
 
@@ -65,7 +66,7 @@ function askToSet(freeze, { title, confirm, facts, nameField, preview, end = "2h
 async function requireUnchanged({ ref, id, reason, ends_at }) {
   const { freezes } = await get("freezes", { ref, limit: 1000 });
   const present = freezes.find((other) => other.ref === ref && other.id === id);
-  if (!present) throw new Error("This freeze has already ended. Nothing was changed.");
+  if (!present) throw new Error("This freeze has already ended.");
   if (present.reason !== reason || present.ends_at !== ends_at) {
     throw new Error("This freeze was changed meanwhile. Cancel, and look at it again.");
   }
@@ -74,9 +75,10 @@ async function requireUnchanged({ ref, id, reason, ends_at }) {
 export async function askToUnfreeze(freeze) {
   const { ref, id } = freeze;
   const state = await get("locks", { ref }).then(withoutStandIn, () => null);
+  const isThis = (other) => other.ref === ref && other.id === id;
   ask({
     title: ["Unfreeze ", path(ref), "?"],
-    facts: h("dl", {}, freezeFacts(freeze), state && fact("Then", afterwards(freeze, state))),
+    facts: h("dl", {}, freezeFacts(freeze), state && [otherObstacles(state, isThis), firstWaiter(state)]),
     confirm: "Unfreeze", gone: "This freeze has already ended.",
     async act() {
       const { removed } = await send("POST", "freezes/remove", { ref, id });
@@ -84,14 +86,4 @@ export async function askToUnfreeze(freeze) {
       return `The freeze of ${ref} was removed.`;
     },
   });
-}
-
-// afterwards says what still blocks the reference without this freeze.
-function afterwards({ ref, id }, { freezes = [], holders, covered_by }) {
-  const others = freezes.filter((other) => other.ref !== ref || other.id !== id);
-  if (others.length > 0) {
-    return h("b", { class: "warn" }, `It stays frozen by ${count(others.length, "other freeze")}.`);
-  }
-  const hold = [...holders, ...covered_by].find((other) => other.run_id);
-  return hold ? ["It is still held by ", joined(program(hold), hold.user), "."] : "New work can get it.";
 }

@@ -2,8 +2,8 @@
 
 import { linkToLock } from "./address.js";
 import { pathOf, send } from "./api.js";
-import { holdInBrief } from "./break.js";
-import { coveragePreview, requireKnown } from "./coverage.js";
+import { failuresStay, holdInBrief } from "./break.js";
+import { coveragePreview, persistentHolds, requireKnown } from "./coverage.js";
 import { ask, checkField, choiceField, reasonField, refField } from "./dialog.js";
 import { h } from "./dom.js";
 import { briefDuration, endOf, fact, nameText, path, time } from "./format.js";
@@ -43,25 +43,25 @@ export const mayWithdraw = (request, access) => request.run_id.startsWith(runPre
 
 export const mayBreakSome = (access) => Boolean(access?.allow.some((rule) => /^(admin$|break (?!key:))/.test(rule)));
 
-export const askToHold = (name, access) => askForHold(access, {
-  title: "Take a tree lock", confirm: "Take it", names: { scope: "tree" }, end: "2h", isUrgent: true,
+export const askToHold = (name, mayGoFirst) => askForHold({
+  title: "Take a tree lock", confirm: "Take it", names: { scope: "tree" }, end: "2h", isUrgent: true, mayGoFirst,
   facts: "No other run gets this reference or one below it. Keys are not covered.",
   nameField: refField(name),
   isNamed: Boolean(name),
 });
 
-export const askToRepair = (names, access) => askForHold(access, {
+export const askToRepair = (names) => askForHold({
   title: ["Take ", path(names.ref), " out of service"], confirm: "Take it out", names, end: "", isUrgent: true,
   facts: "No job gets it until you release it.", reason: "out of service",
 });
 
 // askToBorrow needs an end: a hold without one would count as out of service.
-export const askToBorrow = (names, access) => askForHold(access, {
+export const askToBorrow = (names) => askForHold({
   title: ["Borrow ", path(names.ref)], confirm: "Borrow it", names, end: "2h",
   facts: "No job gets it while you have it.", reason: "borrowed",
 });
 
-function askForHold(access, { title, confirm, facts, names, nameField, isNamed = true, reason, end, isUrgent }) {
+function askForHold({ title, confirm, facts, names, nameField, isNamed = true, reason, end, isUrgent, mayGoFirst }) {
   // The run id stays while the dialog is open, so that a second try after a lost response gets the same hold.
   const run_id = newID();
   ask({
@@ -74,12 +74,12 @@ function askForHold(access, { title, confirm, facts, names, nameField, isNamed =
     fields: [
       nameField, reasonField("Your reason, for those who want the lock", isNamed, reason),
       choiceField("end", "It expires after", ends.filter(([span]) => span || isUrgent), end),
-      isUrgent && (mayBreakSome(access)
+      isUrgent && (mayGoFirst
         ? checkField("first", "Go first, ahead of the requests that are already waiting", true)
         : h("p", { class: "warn" }, "Requests that are already waiting still run before it. Going first needs ",
           h("code", {}, "break"), " permission.")),
     ],
-    preview: coveragePreview,
+    preview: ({ ref = names.ref }) => Promise.all([nameField && coveragePreview({ ref }), ref && persistentHolds(ref)]),
     async act({ ref = names.ref, reason, end, first, anyway }) {
       if (nameField) await requireKnown(ref, anyway);
       const { result } = await send("POST", "locks/acquire", {
@@ -95,7 +95,7 @@ function askForHold(access, { title, confirm, facts, names, nameField, isNamed =
 export function askToRelease(name, hold) {
   ask({
     title: ["Release ", path(nameText(name)), "?"],
-    facts: h("dl", {}, holdInBrief(hold)),
+    facts: h("dl", {}, holdInBrief(hold), failuresStay(hold)),
     confirm: "Release", gone: "This hold has already ended.",
     async act() {
       await send("POST", `${pathOf(name)}/release`, { ...name, run_id: hold.run_id, token: hold.token, success: true });
@@ -104,17 +104,33 @@ export function askToRelease(name, hold) {
   });
 }
 
-export function askToExtend({ ref }, hold) {
+const extend = ({ ref }, { run_id, mode, scope }, end) =>
+  send("POST", "locks/acquire", { ref, mode, scope, run_id, extend: true, hold_for: end || undefined });
+
+export function askToExtend(name, hold) {
   ask({
-    title: ["Change the expiry of ", path(ref)],
+    title: ["Change the expiry of ", path(name.ref)],
     facts: h("dl", {}, holdInBrief(hold), fact("Ends", hold.ends_at ? endOf(hold) : "when it is released")),
     fields: choiceField("end", "From now, it expires after", ends, "2h"),
     confirm: "Change it", gone: "This hold has already ended.",
     preview: async ({ end }) => timeLost(hold, end),
     async act({ end }) {
-      const { run_id, mode, scope } = hold;
-      await send("POST", "locks/acquire", { ref, mode, scope, run_id, extend: true, hold_for: end || undefined });
-      return `${ref} has a new expiry.`;
+      await extend(name, hold, end);
+      return `${name.ref} has a new expiry.`;
+    },
+  });
+}
+
+// askToKeepOut is askToRepair for a resource that the user holds already. A second request would wait behind that hold.
+export function askToKeepOut(name, hold) {
+  ask({
+    title: ["Take ", path(name.ref), " out of service"],
+    facts: [h("dl", {}, holdInBrief(hold), fact("Ends", endOf(hold))),
+      h("p", {}, "Your hold loses its expiry, so no job gets it until you release it.")],
+    confirm: "Take it out", gone: "This hold has already ended.",
+    async act() {
+      await extend(name, hold);
+      return `${name.ref} is out of service.`;
     },
   });
 }

@@ -1,8 +1,10 @@
 // What the views of jobs and of devices share. Both are resources, and a job is one with an expect.
 
-import { address, chosenName, link, linkToLock, linkToTimeline, parseFilter } from "./address.js";
+import { address, chosenName, link, linkToLock, linkToTimeline } from "./address.js";
+import { missingRule } from "./coverage.js";
 import { h } from "./dom.js";
-import { joined, number, path, text } from "./format.js";
+import { conditionsOf, filterLine, parseFilter } from "./filter.js";
+import { byName, joined, number, path, text } from "./format.js";
 import { freezeInBrief } from "./freeze.js";
 import { readWith, resourceReader } from "./readers.js";
 
@@ -13,8 +15,8 @@ export async function readInventory(slot, access, ref, search = "") {
   const { where, words } = parseFilter(search);
   const { resources, waiters = [], waiter_count = 0 } =
     await readWith(slot, resourceReader, access, { ref, where, search: words.join(" ") });
-  const jobs = resources.filter((resource) => resource.expect);
-  const devices = resources.filter((resource) => !resource.expect);
+  const { jobs = [], devices = [] } = Object.groupBy(resources.toSorted((a, b) => byName(a.ref, b.ref)),
+    (resource) => (resource.expect ? "jobs" : "devices"));
   const queue = waiters.filter((wait) => !jobs.some((job) => job.ref === wait.ref));
   return { jobs, devices, queue, queueLength: waiter_count - (waiters.length - queue.length) };
 }
@@ -33,9 +35,13 @@ export function stateTile(state, label, colour, total = 0) {
     h("b", {}, number(total)), " ", label);
 }
 
-export const groupLine = (group, search = "") => group && h("p", {}, joined(["Below ", h("b", {}, path(group))],
-  h("a", { href: linkToTimeline({ ref: group }, parseFilter(search).where.join(" ")) }, "Timeline"),
-  h("a", { href: link({ group: "", skip: "" }) }, "Show all")));
+// scopeLines say which resources a view has asked for, and whether the user may read them.
+export const scopeLines = async (group, search = "") => [
+  group && h("p", {}, joined(["Below ", h("b", {}, path(group))],
+    h("a", { href: linkToTimeline({ ref: group }, conditionsOf(search)) }, "Timeline"),
+    h("a", { href: link({ group: "", skip: "" }) }, "Show all"))),
+  filterLine(search), await missingRule({ ref: group }),
+];
 
 // pageOf returns the part of list that the address names, and the links to the other parts.
 export function pageOf(list) {

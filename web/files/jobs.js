@@ -7,8 +7,7 @@ import {
   ago, blockedUntil, briefDuration, commands, count, duration, hasEnded, joined, number, ownReason, path, program, sub,
   table, text, time, timeLeft,
 } from "./format.js";
-import { countBy, freezeLines, groupLine, pageOf, readInventory, resourceRow, stateTile } from "./inventory.js";
-import { readLastRuns, unfinishedRun } from "./last-run.js";
+import { countBy, freezeLines, pageOf, readInventory, resourceRow, scopeLines, stateTile } from "./inventory.js";
 import { remembered } from "./readers.js";
 import { failuresInBrief, withoutZeros } from "./record.js";
 
@@ -21,8 +20,8 @@ const states = [
   { name: "failing", sign: "▲", colour: "bad", applies: (job) => job.failing },
   { name: "running", sign: "►", colour: "running", applies: (job) => job.holders.some((hold) => isRun(hold, job)) },
   { name: "failed", sign: "▲", colour: "warn", isRare: true, applies: (job) => job.failures > 0 },
-  { name: "blocked", sign: "■", colour: "warn", isRare: true, applies: (job) => job.state === "out_of_service" },
-  { name: "cancelled", sign: "■", colour: "warn", isRare: true, applies: (job) => unfinishedRun(job) },
+  { name: "out of service", sign: "■", colour: "warn", isRare: true, applies: (job) => job.state === "out_of_service" },
+  { name: "cancelled", sign: "■", colour: "warn", isRare: true, applies: (job) => job.cancelled_at },
   { name: "new", sign: "○", colour: "muted", isRare: true, applies: (job) => !job.succeeded_at },
   { name: "ok", sign: "●", colour: "good", applies: () => true },
 ];
@@ -41,11 +40,7 @@ function countedAs(state, list) {
   return list.filter((job) => (overlaps ? state.applies(job) : stateOf(job) === state));
 }
 
-// seemsWell reports whether only its last run can keep a job from being "ok" or "new".
-const seemsWell = (job) => ["cancelled", "new", "ok"].includes(stateOf(job).name);
-
 export function jobCounts(list) {
-  readLastRuns(list.filter(seemsWell)); // for the next time that the page is drawn
   const counts = countBy(list, (job) => stateOf(job).name);
   return joined(...states.map(({ name, colour }) =>
     counts[name] && h("span", { class: colour }, `${number(counts[name])} ${name}`)));
@@ -58,8 +53,8 @@ export const jobsInBrief = (list, group) =>
 export async function jobs(access) {
   const { group, state, search } = Object.fromEntries(address());
   const { jobs: all } = await readInventory("list", access, group, search);
-  if (all.length === 0) return [groupLine(group, search), empty(search || group)];
-  await readLastRuns(all.filter(seemsWell));
+  const scope = await scopeLines(group, search);
+  if (all.length === 0) return [scope, empty(search || group)];
   const worstFirst = states.flatMap((wanted) => all.filter((job) => stateOf(job) === wanted));
   const chosen = states.find(({ name }) => name === state);
   const { shown, links } = pageOf(chosen ? countedAs(chosen, worstFirst) : worstFirst);
@@ -69,12 +64,12 @@ export async function jobs(access) {
     return (total > 0 || !each.isRare || each === chosen) && stateTile(each.name, each.name, each.colour, total);
   });
   const rows = shown.map((job, i) => row(job, durations[i]));
-  return [groupLine(group, search), h("div", { class: "tiles states" }, tiles),
+  return [scope, h("div", { class: "tiles states" }, tiles),
     table("Jobs", ["Name", "State", "Last success", "Took", "Next due"], [], rows, "jobs"), links];
 }
 
 const empty = (filter) => h("div", { class: "empty" },
-  h("h2", {}, filter ? ["No monitored job matches “", path(filter), "”"] : "No job that you may read is monitored"),
+  h("h2", {}, filter ? ["No monitored job that you may read matches “", path(filter), "”"] : "No job that you may read is monitored"),
   h("p", {}, "lockd notices a missed run only if you tell it how often the job must succeed:"),
   commands("lockctl resource set jobs/backup --expect 26h"));
 
@@ -108,7 +103,7 @@ function row(job, tookMS) {
   const { name, sign, colour } = stateOf(job), { succeeded_at, expect } = job;
   return resourceRow(job.ref,
     h("td", {}, h("b", { class: colour }, h("span", { "aria-hidden": "true" }, `${sign} `), name),
-      name === "cancelled" && note(ago(unfinishedRun(job).ended_at), text(unfinishedRun(job).failure)),
+      name === "cancelled" && note(ago(job.cancelled_at), text(job.cancellation)),
       job.failures && note(failuresInBrief(job)), holdNote(job), freezeLines(job)),
     cell("Last success", succeeded_at ? [ago(succeeded_at), sub(time(succeeded_at))] : "never"),
     cell("Took", tookMS === undefined ? "–" : briefDuration(tookMS)),
@@ -121,8 +116,7 @@ function holdNote(job) {
   const hold = job.holders.find((other) => other.run_id);
   if (hold) return note([hold.kept ? "kept by " : "held by ", program(hold)], ownReason(hold));
   const ended = job.holders.find(hasEnded);
-  const isDone = ended?.min_hold_until && stateOf(job).name === "ok";
-  return ended && note(isDone ? ["done until ", time(ended.min_hold_until)] : blockedUntil(ended));
+  return ended && note(blockedUntil(ended));
 }
 
 function due({ due_at, overdue }) {

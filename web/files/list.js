@@ -98,12 +98,13 @@ function empty(search, isBelowTree) {
   if (search) {
     const [before, after] = isBelowTree ? ["“", "” has no lock of its own"] : ["No lock in use matches “", "”"];
     return h("div", { class: "unmatched" }, h("h2", {}, before, path(search), after), wildcardNote(search),
-      h("p", {}, "It may be misspelled, or have a history. Look it up as a ",
+      h("p", {}, "It may be misspelled, have a history, or be hidden by your rules. Look it up as a ",
         h("a", { href: linkToLock({ ref: search }) }, "reference"),
         " or as a ", h("a", { href: linkToLock({ key: search }) }, "key"), "."));
   }
-  return h("div", { class: "empty" }, h("h2", {}, "No locks are held"),
-    h("p", {}, "Locks that you may read appear here as soon as they are taken. Try one:"), commands("lockctl run demo/hello -- sleep 60"));
+  return h("div", { class: "empty" }, h("h2", {}, "No lock that you may read is held"),
+    h("p", {}, "Locks appear here as soon as they are taken. Try one:"),
+    commands("lockctl run demo/hello -- sleep 60"));
 }
 
 function pages({ names, total, partial }, skip) {

@@ -8,7 +8,7 @@ import { alarm, keysInUse, unknownName } from "./coverage.js";
 import { h } from "./dom.js";
 import {
   blockedUntil, brokenBy, commands, details, duration, endOf, fact, hasEnded, holder, joined, linked, nameText, number,
-  passes, path, program, sub, text, time,
+  passes, path, program, rule, sub, text, time,
 } from "./format.js";
 import { askToFreeze, askToMoveEnd, askToUnfreeze, freezeFacts, freezeInBrief, withoutStandIn } from "./freeze.js";
 import { graph } from "./graph.js";
@@ -41,19 +41,19 @@ export async function lock(name, status, access) {
   const frozenBelow = below?.freezes?.filter((freeze) => freeze.ref.startsWith(`${state.ref}/`)) ?? [];
   const isTree = state.holders.some((hold) => hold.scope === "tree");
   const unknown = await unknownWarning(state, endings, references);
-  const idle = unknown ? "unknown" : group?.jobs[0]?.ref === nameText(state) ? "not running" : "free";
+  const idle = consistency ? "not known to be held" : unknown ? "unknown" : group?.jobs[0]?.ref === nameText(state) ? "not running" : "free";
   const holdActions = (hold) => [
     !consistency && mayRelease(hold, access) && button("primary", "Release …", () => askToRelease(name, hold)),
     mayLock && mayRelease(hold, access) && button("plain", "Change expiry …", () => askToExtend(name, hold)),
     mayBreak && !mayRelease(hold, access) && isLiftable(hold) &&
       button("primary", "Release …", () => askToLift(name, hold)),
     mayBreak &&
-      button("danger", "Break …", () => askToBreak(name, hold, { state, below: references, level: status.level })),
+      button("danger", "Break …", () => askToBreak(name, hold, { state, level: status.level })),
   ];
   const blockedNotice = (hold) => h("div", { class: "hold", "data-key": `blocked ${hold.token}` },
     blockedFacts(hold, endings),
     mayBreak && hold.min_hold_until &&
-      h("div", { class: "actions" }, button("plain", "Unblock …", () => askToUnblock(name, hold, endings))));
+      h("div", { class: "actions" }, button("plain", "Unblock …", () => askToUnblock(name, hold, state, endings))));
   const leaveAction = (wait) => (!consistency && name.ref && mayWithdraw(wait, access)
     ? button("plain", "Stop waiting …", () => askToWithdraw(name, wait))
     : mayBreak && button("plain", "Take it out of the queue …", () => askToRemove(name, wait)));
@@ -79,7 +79,7 @@ export async function lock(name, status, access) {
       after && h("a", { href: link({ after: "" }) }, "Back to the first"), state.next && h("a", { href: link({ after: state.next }) }, "Show the next"))),
     mayLock && h("p", { class: "actions" },
       mayBreak && button(false, state.freezes ? "Add a freeze …" : "Freeze …", () => askToFreeze(state.ref)),
-      !isTree && !state.freezes && button(false, "Take a tree lock …", () => askToHold(state.ref, access))),
+      !isTree && !state.freezes && button(false, "Take a tree lock …", () => askToHold(state.ref, mayBreak))),
     h("p", { class: "sub rights" }, missingRights(state, status, mayLock, mayBreak)),
     !after && await graph(state, consistency),
     lines("Frozen below", frozenBelow.slice(0, pageSize).map((freeze) => elsewhere(freeze, freezeInBrief(freeze)))),
@@ -181,15 +181,14 @@ async function otherKindNotice(name, consistency) {
 }
 
 // missingRights explains the actions that the panel does not offer.
-function missingRights({ key, ref, holder_count, waiter_count }, status, mayLock, mayBreak) {
-  if (!status.leader) return "Without a leader, no lock can be changed.";
-  const rule = (verb) => h("code", {}, `${verb} `, path(key ? `key:${key}` : ref));
+function missingRights(state, status, mayLock, mayBreak) {
+  if (!status.leader) return "Without a leader, no lock can be changed here.";
   return [
-    ref && !mayLock && ["For a tree lock, you need a rule such as ", rule("lock"), ". "],
-    ref && !mayBreak && ["To freeze or unfreeze it, you need ", rule("break"), ". "],
-    !mayBreak && holder_count + waiter_count > 0 &&
+    state.ref && !mayLock && ["For a tree lock, you need a rule such as ", rule("lock", state), ". "],
+    state.ref && !mayBreak && ["To freeze or unfreeze it, you need ", rule("break", state), ". "],
+    !mayBreak && state.holder_count + state.waiter_count > 0 &&
       ["To break a hold, unblock the name or take a waiter out of the queue, you need a rule such as ",
-        rule("break"), "."],
+        rule("break", state), "."],
   ];
 }
 
@@ -257,7 +256,8 @@ function ending(ended) {
     h("div", {}, program(ended),
       h("div", { class: end === "expired" || end === "broken" || failure ? "sub warn" : "sub" },
         ended.build_number && `build ${ended.build_number}, `,
-        `${how} after ${duration(held_ms)}`, by && brokenBy(by), failure && [", failed: ", text(failure)]),
+        `${how} after ${duration(held_ms)}`, by && brokenBy(by),
+        failure && [ended.unfinished ? ", cancelled: " : ", failed: ", text(failure)]),
       sub(details(ended, linked(reason)))),
     h("span", { class: "sub" }, time(ended_at)));
 }

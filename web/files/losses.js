@@ -5,7 +5,9 @@ import { address, link, linkToLock, linkToView } from "./address.js";
 import { get } from "./api.js";
 import { wildcardNote } from "./coverage.js";
 import { h } from "./dom.js";
-import { brokenBy, details, duration, joined, linked, nameText, path, program, sub, table, time } from "./format.js";
+import {
+  brokenBy, details, duration, joined, linked, nameText, number, path, program, sub, table, time,
+} from "./format.js";
 
 const pageSize = 50;
 // Below the list of locks stand the first losses that match the search, or else those of the last hour.
@@ -34,16 +36,24 @@ export async function losses() {
   ];
 }
 
+// readRecent returns the first of those losses. isCut says that there are even more.
 export async function readRecent() {
-  const page = await read(recentSize);
-  return page?.losses.filter((loss) => address().has("search") || Date.now() - Date.parse(loss.ended_at) < recentMS);
+  const { losses: newest = [], next } = await read(pageSize) ?? {};
+  const list = newest.filter((loss) => address().has("search") || Date.now() - Date.parse(loss.ended_at) < recentMS);
+  return { list, isCut: Boolean(next) && list.length === newest.length };
 }
 
-export function recentLosses(shown) {
-  const isSearch = address().has("search");
-  return shown?.length > 0 && [
-    h("h2", {}, isSearch ? "Expired or broken" : "Expired or broken in the last hour"), lossTable(shown),
-    h("p", { class: "pages sub" }, h("a", { href: linkToView("losses") }, "List all")),
+// omittedLosses says how many recent losses a list of recentSize omits.
+export const omittedLosses = ({ list, isCut }) =>
+  list.length > recentSize && `and ${isCut ? "more than " : ""}${number(list.length - recentSize)} more`;
+
+export const firstLosses = ({ list }) => list.slice(0, recentSize);
+
+export function recentLosses(recent) {
+  const search = address().get("search");
+  return recent.list.length > 0 && [
+    h("h2", {}, search ? "Expired or broken" : "Expired or broken in the last hour"), lossTable(firstLosses(recent)),
+    h("p", { class: "pages sub" }, omittedLosses(recent), h("a", { href: linkToView("losses", { search }) }, "List all")),
   ];
 }
 

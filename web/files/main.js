@@ -32,6 +32,8 @@ const state = {
   // round numbers the rounds of reading. Only the latest may change the page.
   round: 0, isReading: false, hasChanged: false, endedAt: 0, timer: 0,
   isStreaming: null,
+  // subjects has the subjectOf each part that shows something, and view the name of the view in the list.
+  subjects: {}, view: null,
 };
 
 function schedule() {
@@ -51,7 +53,11 @@ async function refresh() {
   const round = ++state.round;
   clearTimeout(state.timer);
   Object.assign(state, { isReading: true, hasChanged: false });
-  const results = await Promise.allSettled(readViews((id, view) => round === state.round && update(id, view)));
+  const show = (id, view) => {
+    if (round === state.round) update(id, view);
+    return round === state.round;
+  };
+  const results = await Promise.allSettled(readViews(show));
   if (round !== state.round) return;
   const failure = results.find((result) => result.reason)?.reason;
   const readAt = failure ? state.readAt : Date.now();
@@ -62,40 +68,47 @@ async function refresh() {
   schedule();
 }
 
-// readViews returns a promise for each part of the page, so that a slow one delays no other.
+// subjectOf identifies what the address asks a part of the page to show.
+const subjectOf = (id) => (id === "lock"
+  ? JSON.stringify([chosenName(), address().get("after")]) : link({ key: "", ref: "", after: "" }));
+
+// readViews returns a promise for each part of the page, so that a slow one delays no other. If a part cannot be read,
+// it keeps its old content only if that is about the same subject.
 function readViews(show) {
+  const fill = async (id, view) => {
+    const subject = subjectOf(id);
+    try {
+      if (show(id, await view)) state.subjects[id] = subject;
+    } catch (error) {
+      const isMain = ["list", "lock", "cluster"].includes(id), name = id === "lock" && chosenName();
+      const notice = isMain && [name && title(name), h("p", { class: "notice alarm" }, "This cannot be loaded.")];
+      if (state.subjects[id] !== subject && show(id, notice)) state.subjects[id] = null;
+      throw error;
+    }
+  };
   const status = get("status").then((answer) => {
     state.status = answer;
     showHeader();
   });
   const access = get("access", { consistency: "stale" }).then((answer) => (state.access = answer), () => {});
-  if (address().get("view") === "cluster") return [access, status.then(async () => show("cluster", await cluster(state.status)))];
-  const name = chosenName();
-  const whenKnown = () => Promise.all(state.status && state.access ? [] : [status, access]);
-  const showLock = async () => {
-    await whenKnown();
-    show("lock", await lock(name, state.status, state.access).catch((error) => {
-      if (!["forbidden", "invalid_request"].includes(error.code) && !state.status.catching_up) throw error;
-      return [title(name), h("p", {}, path(error.message))];
-    }));
-  };
+  if (address().get("view") === "cluster") return [access, fill("cluster", status.then(() => cluster(state.status)))];
+  const known = state.status && state.access ? Promise.resolve() : Promise.all([status, access]);
+  const name = chosenName(), parts = [status, access, known, name && fill("lock", known.then(() => lockView(name)))];
   const other = new Map([
-    ["losses", losses], ["resources", () => whenKnown().then(() => resources(state.status, state.access))],
-    ["jobs", () => whenKnown().then(() => jobs(state.access))],
-    ["timeline", () => whenKnown().then(() => timeline((view) => show("list", view)))],
+    ["losses", losses], ["resources", () => resources(state.status, state.access)], ["jobs", () => jobs(state.access)],
+    ["timeline", () => timeline((view) => show("list", view))],
   ]).get(address().get("view"));
-  if (other) {
-    show("recent", false);
-    return [status, access, name && showLock(), other().then((view) => show("list", view)),
-      aboveResources().then((view) => show("attention", view))];
-  }
-  const page = readList(), recent = readRecent();
-  return [status, access, name && showLock(),
-    page.then((names) => list(names, state.access)).then((view) => show("list", view)),
-    recent.then((shown) => show("recent", recentLosses(shown))),
-    Promise.all([page, recent]).then(async ([names, shown]) =>
-      show("attention", !address().has("search") && await attention(names, shown)))];
+  if (other) return [...parts, fill("list", known.then(other)), fill("recent", false), fill("attention", aboveResources())];
+  const page = readList(), recent = readRecent(), isSearch = address().has("search");
+  return [...parts,
+    fill("list", page.then((names) => list(names, state.access))), fill("recent", recent.then(recentLosses)),
+    fill("attention", Promise.all([page, recent]).then((both) => !isSearch && attention(...both)))];
 }
+
+const lockView = (name) => lock(name, state.status, state.access).catch((error) => {
+  if (!["forbidden", "invalid_request"].includes(error.code) && !state.status.catching_up) throw error;
+  return [title(name), h("p", {}, path(error.message))];
+});
 
 // aboveResources names the overdue and failing resources, which may be on any page of their list.
 async function aboveResources() {
@@ -116,13 +129,13 @@ function showHeader() {
   const isWell = isLive && quorum(status).isWhole && !status.frozen;
   if (status) {
     update("health", h("span", { class: isWell ? "good" : "warn", "aria-hidden": "true" }, isWell ? "● " : "▲ "), joined(
-      !isUnreachable && joined(quorum(status).words, status.leader ? `${status.leader.id} leads` : "no leader"),
+      !isUnreachable && joined(quorum(status).words, status.leader ? `${status.leader.id} leads` : "no leader known"),
       isLive ? "live" : h("b", { class: "warn" }, "not live")));
   }
   update("user", access && access.user !== "nobody" && [access.user, h("button", { class: "plain", onclick: signOut }, "Sign out")]);
-  const mayFreeze = status?.leader && mayBreakSome(access);
-  byID("freeze").hidden = !mayFreeze;
-  byID("hold-tree").hidden = mayFreeze || !(status?.leader && mayHoldSomeTree(access));
+  byID("freeze").hidden = !mayBreakSome(access);
+  byID("hold-tree").hidden = mayBreakSome(access) || !mayHoldSomeTree(access);
+  document.body.classList.toggle("stale", Boolean(!status?.leader || failure && failure.code !== "invalid_request"));
   update("banner", notices(isUnreachable).map((notice) => notice && h("p", {}, notice)));
 }
 
@@ -134,13 +147,14 @@ function notices(isUnreachable) {
     return [failure && [h("b", {}, failure.message), age, others.length > 0 && [" Go to ", joined(...others.map((member) => linkToNode(member, member.id)))]]];
   }
   if (status.catching_up) {
-    return [[h("b", {}, status.leader ? `${status.node} is catching up.` : "There is no leader."),
+    return [[h("b", {}, status.leader ? `${status.node} is catching up.` : `${status.node} knows no leader.`),
       ` ${status.node} has not caught up since it started, and does not know which locks are held.`],
     !status.leader && withoutLeader(status)];
   }
   return [
     status.leader ? failure && [failure.message, age]
-      : [h("b", {}, "There is no leader."), ` ${status.node} can neither grant nor release locks, and shows what it knew last.`],
+      : [h("b", {}, `${status.node} knows no leader.`),
+        " It can neither grant nor release locks. It shows what it knew last, which may no longer be true."],
     !status.leader && withoutLeader(status),
     status.leader && nodesDown(status),
     status.leader && !quorum(status).canCommit && [h("b", {}, "Commands wait."),
@@ -173,10 +187,18 @@ async function navigate() {
   Object.assign(byID("search"), { placeholder: find, ariaLabel: find });
   const search = address().get("search") ?? "";
   if (byID("search").value.trim() !== search) byID("search").value = search;
+  if (view !== state.view) { // the last view must not stand under this tab while the node is slow
+    for (const id of ["attention", "list", "recent"]) {
+      update(id);
+      state.subjects[id] = null;
+    }
+    state.view = view;
+  }
   const wasInPanel = panel.contains(document.activeElement);
   showOnly(isCluster ? ["cluster"] : ["locks", name && "lock"]);
   if (name && panel.dataset.name !== JSON.stringify(name)) {
     update("lock", title(name));
+    state.subjects.lock = null;
     panel.focus();
   }
   if (!name && wasInPanel) document.querySelector(".chosen .name")?.focus();
@@ -189,7 +211,7 @@ function showOnly(ids) {
 }
 
 async function askToSignIn(why) {
-  Object.assign(state, { mustSignIn: true, access: null });
+  Object.assign(state, { mustSignIn: true, access: null, subjects: {} });
   for (const id of ["views", "health", "user", "banner", "attention", "list", "recent", "lock", "cluster"]) update(id);
   byID("action").close();
   // An open cluster needs no sign-in.
@@ -233,7 +255,7 @@ byID("login").onsubmit = (event) => {
 
 const suggestedRef = () => chosenName()?.ref ?? byID("search").value.trim();
 byID("freeze").onclick = () => askToFreeze(suggestedRef());
-byID("hold-tree").onclick = () => askToHold(suggestedRef(), state.access);
+byID("hold-tree").onclick = () => askToHold(suggestedRef(), false);
 // A dialog may have changed something, and the event about it may be late.
 byID("action").onclose = () => state.mustSignIn || refresh();
 

@@ -44,7 +44,7 @@ export async function readCoverage(typed) {
 
 // mayRead precedes a read that the user has not asked for, because the node logs each denial.
 export const mayRead = (name) => remembered(`can ${JSON.stringify(name)}`, () => knownMS,
-  () => get("can", { ...name, verb: "read" }).then(({ allowed }) => allowed, () => true));
+  () => get("can", { ...name, verb: "read", consistency }).then(({ allowed }) => allowed, () => true));
 
 // isKnown returns undefined if the page cannot tell.
 export async function isKnown(ref) {

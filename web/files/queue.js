@@ -6,8 +6,8 @@ import { h } from "./dom.js";
 import {
   brokenBy, details, duration, joined, linked, number, passes, path, program, sameRun, separated, sub, text, time,
 } from "./format.js";
+import { behind, frozenBy } from "./obstacles.js";
 
-const maxBlockers = 3;
 // The names of a pool cost a request for each waiter, so only the first maxPools waiters get them.
 const maxPools = 5, maxPoolNames = 8;
 
@@ -15,20 +15,17 @@ const maxPools = 5, maxPoolNames = 8;
 export async function queue(state, consistency, action) {
   const pools = new Map(await Promise.all(state.waiters.filter((wait) => wait.pool_size).slice(0, maxPools)
     .map(async (wait) => [wait, await poolOf(wait, consistency)])));
-  const known = [...state.holders, ...state.waiters, ...(state.covered_by ?? []), ...(state.waiting_above ?? [])]
-    .filter((other) => !other.same_run); // a duplicate blocks no request
   return state.waiters.map((wait) => h("li", { "data-key": `request ${wait.request}` },
     h("span", { class: "sub" }, number(wait.position)),
     h("div", {}, program(wait),
       sub(details(wait, linked(wait.reason), ...wishes(wait))),
       wait.promoted_by && h("div", { class: "sub warn" }, "promoted", brokenBy(wait.promoted_by)),
       wait.any && sub(wait.where ? ["waits for ", selector(wait, "it")] : pool(wait, pools.get(wait))),
-      wait.frozen_by && h("div", { class: "sub warn" },
-        wait.any ? "skips what is frozen: " : "waits for the freeze of ", separated(", ", wait.frozen_by.map(path))),
+      wait.frozen_by && h("div", { class: "sub warn" }, frozenBy(wait)),
       wait.parked && h("div", { class: "sub warn" },
         `parked: fewer than ${wait.any} of its names are in service, so others may pass it`),
       sameRun(wait),
-      sub(joined(behind(wait, known), wait.hidden && "also wants locks that you may not read")),
+      sub(joined(behind(wait, state), wait.hidden && "also wants locks that you may not read")),
       action(wait)),
     h("span", { class: "sub" }, time(Date.now() - wait.waited_ms, duration(wait.waited_ms)))));
 }
@@ -55,14 +52,4 @@ function pool({ any, pool_size }, refs = []) {
   if (names.length === 0) return `waits for any ${any} of ${pool_size} names`;
   const more = pool_size - names.length;
   return [`waits for any ${any} of `, separated(", ", names), more > 0 && ` and ${more} more`];
-}
-
-// behind names the first blockers: by program if they are among the known holds and requests, else by run id.
-function behind({ blocked_by, blocked_by_users, more_blockers }, known) {
-  const blockers = blocked_by.slice(0, maxBlockers).map((run_id, i) => {
-    const user = blocked_by_users?.[i] ?? "nobody";
-    return program(known.find((other) => other.run_id === run_id && (other.user ?? "nobody") === user) ?? { run_id });
-  });
-  const hasMore = more_blockers || blocked_by.length > maxBlockers;
-  return blockers.length > 0 && ["behind ", separated(", ", blockers), hasMore && " and others"];
 }

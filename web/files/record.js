@@ -18,5 +18,6 @@ const line = (alarm, words) =>
 
 export const trackRecord = (resource) => [
   resource.expect && line(resource.overdue && "overdue", successInBrief(resource)),
-  resource.failures && line(resource.failing && "failing", failuresInBrief(resource)),
+  resource.failures && line(resource.failing && "failing",
+    joined(failuresInBrief(resource), resource.failing && "until a job on it succeeds")),
 ];

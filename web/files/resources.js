@@ -5,19 +5,21 @@ import { get } from "./api.js";
 import { askToBreak, askToLift, isLiftable } from "./break.js";
 import { h } from "./dom.js";
 import {
-  blockedUntil, commands, duration, hasEnded, joined, linked, number, ownReason, path, program, sameRun, sub, table,
-  text, timeLeft,
+  blockedUntil, commands, duration, hasEnded, joined, linked, number, ownReason, path, program, sameRun, separated, sub,
+  table, text, timeLeft,
 } from "./format.js";
 import { askToFreezeDevice, askToUnfreeze } from "./freeze.js";
-import { askToBorrow, askToRelease, askToRepair, mayBreakSome, mayHoldSomeTree, mayRelease } from "./hold.js";
+import { askToBorrow, askToKeepOut, askToRelease, askToRepair, mayRelease } from "./hold.js";
 import {
-  countBy, freezeLines, groupLine, labelList, pageOf, readInventory, resourceRow, stateTile,
+  countBy, freezeLines, labelList, pageOf, readInventory, resourceRow, scopeLines, stateTile,
 } from "./inventory.js";
 import { jobsInBrief } from "./jobs.js";
 import { selector } from "./queue.js";
 import { trackRecord } from "./record.js";
 
 const states = { free: "free", in_use: "in use", blocked: "blocked", out_of_service: "out of service" };
+// A failing device is in one of those states, too.
+const tiles = { ...states, failing: "failing" }, rareTiles = ["blocked", "failing"];
 
 // stateOf tells a blocked device from one that is in use. The node reports both as in_use.
 const stateOf = ({ state, holders }) => (state === "in_use" && holders.every(hasEnded) ? "blocked" : state);
@@ -31,14 +33,14 @@ export const countUses = (devices) => ({ free: 0, ...countBy(devices, stateOf) }
 export async function resources(status, access) {
   const { group, state, search } = Object.fromEntries(address());
   const { jobs, devices, queue, queueLength } = await readInventory("list", access, group, search);
-  const jobLine = jobs.length > 0 && jobsInBrief(jobs, group);
-  if (devices.length + queue.length === 0) return [jobLine, empty(search || group)];
-  const counts = countUses(devices);
-  const { shown, links } = pageOf(devices.filter((device) => !states[state] || stateOf(device) === state));
-  const tiles = Object.entries(states).filter(([id]) => id !== "blocked" || counts.blocked > 0 || state === id);
+  const head = [await scopeLines(group, search), jobs.length > 0 && jobsInBrief(jobs, group)];
+  if (devices.length + queue.length === 0) return [head, empty(search || group)];
+  const byTile = { ...Object.groupBy(devices, stateOf), failing: devices.filter((device) => device.failing) };
+  const { shown, links } = pageOf(Object.hasOwn(tiles, state) ? byTile[state] ?? [] : devices);
+  const shownTiles = Object.entries(tiles).filter(([id]) => !rareTiles.includes(id) || byTile[id]?.length || state === id);
   return [
-    groupLine(group, search), jobLine,
-    h("div", { class: "tiles" }, tiles.map(([id, label]) => stateTile(id, label, id, counts[id])),
+    head,
+    h("div", { class: "tiles states" }, shownTiles.map(([id, label]) => stateTile(id, label, id, byTile[id]?.length)),
       h("span", {}, h("b", {}, number(queueLength)), " waiting")),
     h("div", { class: "lab" },
       h("div", {}, table("Resources", ["Name", "State", "Labels", "Action"], ["Action"],
@@ -49,8 +51,8 @@ export async function resources(status, access) {
 }
 
 const empty = (filter) => (filter
-  ? h("div", { class: "unmatched" }, h("h2", {}, "No device matches “", path(filter), "”"))
-  : h("div", { class: "empty" }, h("h2", {}, "No devices are listed"),
+  ? h("div", { class: "unmatched" }, h("h2", {}, "No device that you may read matches “", path(filter), "”"))
+  : h("div", { class: "empty" }, h("h2", {}, "No device that you may read is listed"),
     h("p", {}, "Add your devices and machines, and jobs can select them by their labels:"),
     commands("lockctl resource set lab/pixel os=android")));
 
@@ -68,32 +70,29 @@ function row(resource, status, access) {
     h("td", { class: "num" }, status.leader && actions(resource, hold, status, access)));
 }
 
-function actions({ ref, state, freezes = [] }, hold, { level }, access) {
-  const button = (label, onclick) => onclick && h("button", { class: "plain", "data-key": label, onclick }, label);
-  const name = { ref };
-  const isHere = hold?.ref === ref && hold.run_id && !hold.session;
-  const release = isHere && mayRelease(hold, access) && (() => askToRelease(name, hold));
-  const mayLift = isHere && mayBreakSome(access) && isLiftable(hold);
-  const lift = mayLift && (() => askToLift(name, hold, "back in service"));
-  const takeOutLabel = mayBreakSome(access) ? "Freeze" : "Take out of service";
-  const takeOut = mayHoldSomeTree(access) && button(takeOutLabel, () => askToTakeOut(name, access));
-  if (state !== "out_of_service") {
-    return takeOut && [button("Release", release) || button("Borrow", () => askToBorrow(name, access)),
-      " ", !release && button("Release", lift), " ", takeOut];
-  }
-  const freeze = freezes.find((other) => other.ref === ref);
-  if (freeze) return mayBreakSome(access) && button("Unfreeze", () => askToUnfreeze(freeze));
-  if (!isHere) return freezes.length > 0 && takeOut; // a device can break while its whole lab is frozen
+const button = (label, onclick) => h("button", { class: "plain", "data-key": label, onclick }, label);
+
+// actions offers what the node's "may" allows. hold is the one that the row shows.
+function actions({ ref, state, may, freezes = [] }, hold, { level }, access) {
+  const name = { ref }, mayBreak = may === "break", mayLock = mayBreak || may === "lock";
+  const persistent = hold?.ref === ref && hold.run_id && !hold.session && hold;
+  const isOwn = persistent && mayRelease(hold, access), freeze = freezes.find((other) => other.ref === ref);
   const takeAway = async () =>
     askToBreak(name, hold, { state: await get("locks", name), level, reason: "back in service" });
-  return button("Release", release || lift) || button("Break", mayBreakSome(access) && takeAway);
+  const bringBack = isOwn ? button("Release", () => askToRelease(name, hold))
+    : persistent && mayBreak && (isLiftable(hold)
+      ? button("Release", () => askToLift(name, hold, "back in service")) : button("Break", takeAway));
+  const borrow = mayLock && !isOwn && state !== "out_of_service" && button("Borrow", () => askToBorrow(name));
+  const freezing = freeze ? button("Unfreeze", () => askToUnfreeze(freeze)) : button("Freeze", () => askToFreezeDevice(name));
+  return separated(" ", [borrow, bringBack, mayBreak ? freezing : mayLock && !freeze && takeOut(name, persistent, isOwn)]);
 }
 
-// askToTakeOut falls back to a hold if the user cannot freeze the resource.
-async function askToTakeOut(name, access) {
-  const { allowed } = await get("can", { ...name, verb: "break" }).catch(() => ({ allowed: mayBreakSome(access) }));
-  if (allowed) askToFreezeDevice(name);
-  else askToRepair(name, access);
+// takeOut is for a user who cannot freeze. hold is the persistent one on the resource, if it has one.
+function takeOut(name, hold, isOwn) {
+  if (!hold) return button("Take out of service", () => askToRepair(name));
+  if (!hold.ends_at) return false;
+  return isOwn ? button("Take out of service", () => askToKeepOut(name, hold))
+    : h("div", { class: "sub whole" }, "To keep it out of service for longer, have it released or frozen first.");
 }
 
 function waiter(wait) {

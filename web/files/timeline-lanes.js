@@ -29,9 +29,24 @@ export function lanesOf(spans, resources, { from, to }) {
   return lanes;
 }
 
+const ancestors = (name) => [...name.matchAll(/\//g)].map(({ index }) => name.slice(0, index));
+
+// lanesMatching returns the lanes that pass a view's filter. As in lockctl history, it adds the spans on the trees above
+// them, and above the names that were asked for. Their lanes have isAbove.
+export function lanesMatching(lanes, { name, where, words }) {
+  const above = new Set(ancestors(name.ref ?? ""));
+  const passes = (lane) => !above.has(lane.name) && (lane.resource || where.length === 0) &&
+    words.every((word) => lane.name.toLowerCase().includes(word.toLowerCase()));
+  const own = [...lanes.values()].filter(passes), isOwn = new Set(own.map((lane) => lane.name));
+  const trees = new Set([name.ref ?? "", ...words, ...isOwn].flatMap(ancestors)).difference(isOwn);
+  const covering = [...trees].map((tree) =>
+    ({ name: tree, isAbove: true, spans: lanes.get(tree)?.spans.filter((span) => span.scope === "tree") ?? [] }));
+  return [...own, ...covering.filter((lane) => lane.spans.length > 0)];
+}
+
 // withFreezesAbove returns the spans of a lane and the freezes that cover it, the earliest first.
 export function withFreezesAbove({ name, spans }, lanes) {
-  const above = [...name.matchAll(/\//g)].flatMap(({ index }) => lanes.get(name.slice(0, index))?.spans ?? []);
+  const above = ancestors(name).flatMap((tree) => lanes.get(tree)?.spans ?? []);
   return [...spans, ...above.filter((span) => span.kind === "freeze")].sort((a, b) => a.start - b.start);
 }
 

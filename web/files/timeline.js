@@ -1,20 +1,20 @@
 // The timeline of a name or a tree: one lane for each name, with its figures. main.js loads this file, and with
 // it the other timeline files, when the view is first opened.
 
-import { address, link, linkToLock, linkToTimeline, parseFilter } from "./address.js";
-import { alarm, unknownName } from "./coverage.js";
+import { address, link, linkToLock, linkToTimeline } from "./address.js";
+import { alarm, missingRule, unknownName } from "./coverage.js";
 import { byID, h, update } from "./dom.js";
-import { briefDuration, count, joined, number, path, plainPath, separated, sub, time } from "./format.js";
+import { filterLine, parseFilter } from "./filter.js";
+import { briefDuration, byName, count, joined, number, path, plainPath, separated, sub, time } from "./format.js";
 import { readWith, resourceReader } from "./readers.js";
 import { columns, drawAxis, drawLane, drawQueue, legend, ticksOf } from "./timeline-drawing.js";
 import { folded, membersOf } from "./timeline-folding.js";
 import { spanReader } from "./timeline-history.js";
-import { figures, lanesOf, queueLengths, withFreezesAbove } from "./timeline-lanes.js";
+import { figures, lanesMatching, lanesOf, queueLengths, withFreezesAbove } from "./timeline-lanes.js";
 import { nearest, spanDetails, spoken, stepped, tapped } from "./timeline-span.js";
 
 const lanesPerPage = 120;
 const lengths = new Map([["hour", 3600000], ["day", 86400000], ["week", 604800000]]);
-const byName = new Intl.Collator(undefined, { numeric: true });
 
 await new Promise((onload, onerror) => document.head.append(
   Object.assign(h("link", { rel: "stylesheet", href: "web/timeline.css" }), { onload, onerror })));
@@ -42,14 +42,14 @@ export async function timeline(status, access, show) {
     show(message("Reading the history …"));
   }
   try {
-    const [history, { resources }, unknown] = await Promise.all([
+    const [history, { resources }, unknown, hidden] = await Promise.all([
       readWith("spans", spanReader, access, view.name, lengths.get(view.unit), view.until),
       view.name.key ? { resources: [] }
         : readWith("list", resourceReader, access, { ref: view.name.ref, where: view.where }),
-      unknownName(view.name.ref, "This name is not known.", linkToTimeline),
+      unknownName(view.name.ref, "This name is not known.", linkToTimeline), missingRule(view.name),
     ]);
     if (round !== state.round) return null;
-    state.shown = { ...arrange(view, history, resources), unknown };
+    state.shown = { ...arrange(view, history, resources), unknown, hidden };
     if (state.returnsFocus) { // the placeholder has removed the link that led here
       state.returnsFocus = false;
       show(draw());
@@ -69,29 +69,29 @@ function arrange(view, history, resources) {
   const { from, to, keptSince, readSince } = history;
   const range = { from, to, knownFrom: Math.max(from, keptSince, readSince), ticks: ticksOf(history) };
   const all = lanesOf([...history.ended.toReversed(), ...history.ongoing], resources, range);
-  const meetsConditions = (lane) => lane.resource || view.where.length === 0;
-  const hasWords = (lane) => view.words.every((word) => lane.name.toLowerCase().includes(word.toLowerCase()));
-  const matching = [...all.values()].filter(meetsConditions).filter(hasWords)
-    .sort((a, b) => byName.compare(a.name, b.name));
-  const own = matching.filter((lane) => !view.name.ref?.startsWith(`${lane.name}/`));
+  const matching = lanesMatching(all, view).sort((a, b) => byName(a.name, b.name));
+  const own = matching.filter((lane) => !lane.isAbove);
   const isFiltered = view.where.length + view.words.length > 0;
   const rows = isFiltered ? matching : folded(matching, view.name.ref);
   const skip = view.skip < rows.length ? view.skip : 0;
   const lanes = rows.slice(skip, skip + lanesPerPage)
     .map((lane) => ({ ...lane, ...figures(membersOf(lane), range), spans: withFreezesAbove(lane, all) }));
   const queue = queueLengths(own, range, columns);
-  return { view, history, range, lanes, skip, total: rows.length, sums: figures(own, range), queue };
+  // A job on a tree above has worked on these names, too. It is no part of their capacity.
+  const { share, names } = figures(own, range), sums = { ...figures(matching, range), share, names };
+  return { view, history, range, lanes, skip, total: rows.length, sums, queue };
 }
 
 const chosenIn = ({ name, spans }) =>
   (name === state.chosen.lane ? spans.find((span) => span.id === state.chosen.span) : undefined);
 
 function draw() {
-  const { view, history, range, lanes, skip, total, sums, queue, unknown } = state.shown;
-  const notices = [alarm(unknown), gaps(history, view)];
+  const { view, history, range, lanes, skip, total, sums, queue, unknown, hidden } = state.shown;
+  const notices = [filterLine(address().get("search") ?? ""), hidden, alarm(unknown), gaps(history, view)];
   if (total === 0) {
-    return frame(view, history, notices, h("p", {}, view.where.length + view.words.length > 0
-      ? "No name matches the filter." : `No hold, wait or freeze is known in this ${view.unit}.`));
+    return frame(view, history, notices, !hidden && h("p", {}, view.where.length + view.words.length > 0
+      ? "No name that you may read matches the filter."
+      : `No hold, wait or freeze that you may read is known in this ${view.unit}.`));
   }
   const open = lanes.find(chosenIn), longest = Math.max(...queue);
   return frame(view, history, notices, !unknown && range.knownFrom < range.to && tiles(sums), legend(),

@@ -22,7 +22,7 @@ func TestAFinishedJobLooksFinishedAndCanBeUnblocked(t *testing.T) {
 	b.sees("#lock", "reference · blocked .* Blocked until .* Result failed: send exited with 3")
 	b.look("blocked")
 	b.clickOn("Unblock …")
-	b.sees("dialog", `^Unblock invoices\? .* failed: send exited with 3.* can then run again`)
+	b.sees("dialog", `^Unblock invoices\? .* failed: send exited with 3.* This cancels the min-hold`)
 	b.look("unblock")
 	b.press("the mail server is back\r")
 	b.sees("#lock", "^invoices Close reference · free")
@@ -50,7 +50,7 @@ func TestOldestFirstBeginsWithAHungJob(t *testing.T) {
 	b.look("break-min-hold")
 }
 
-func TestAJobThatHasSucceededReadsAsDone(t *testing.T) {
+func TestTheMinHoldOfAJobHasOneWordEverywhere(t *testing.T) {
 	n, b := newPastNode(t, 5*time.Hour), newBrowser(t)
 	for job, failure := range map[string]string{"jobs/good": "", "jobs/bad": "exited with 3"} {
 		n.post("/v1/resources/set", `{"ref":%q,"expect":"26h"}`, job)
@@ -61,6 +61,8 @@ func TestAJobThatHasSucceededReadsAsDone(t *testing.T) {
 	b.sees(`[data-key="ref jobs"]`, "1 failed · 1 ok")
 	b.look("done-group")
 	b.show("view=jobs")
-	b.sees("#list tbody", "jobs/bad .*failed .*blocked until .* jobs/good .*ok done until ")
+	b.sees("#list tbody", "jobs/bad .*failed .*blocked until .* jobs/good .*ok blocked until ")
 	b.look("done")
+	b.show("ref=jobs/good&search=jobs/good")
+	b.sees("#list tbody, #lock", "^jobs/good finished blocked until .* reference · blocked .* Blocked until ")
 }

@@ -10,18 +10,18 @@ import (
 
 func TestTheBreakDialogSaysWhatFollowsAtEachLevel(t *testing.T) {
 	const (
-		waits   = ` The lock stays blocked until its owner has stopped, for 10 s at most\.`
-		nothing = `continues\. Next No request waits for it\.`
+		waits   = ` Then The lock stays blocked until its owner has stopped, for 10 s at most\.`
+		nothing = `continues\.`
 	)
 	cases := []struct{ lockDelay, fields, level5, level6 string }{
 		{"0s", "", nothing, nothing + waits},
 		{"0s", `,"persistent":true`, nothing, nothing},
 		{"5s", `,"mode":"shared"`, nothing, nothing + waits},
-		{"5s", "", nothing + ` The lock stays blocked for 5 s first\.`,
+		{"5s", "", nothing + ` Then The lock stays blocked for 5 s first\.`,
 			nothing + waits + ` If it stops sooner, its lock delay of 5 s follows\.`},
-		{"10s", "", nothing + ` The lock stays blocked for 10 s first\.`,
-			nothing + ` The lock stays blocked for 10 s first\.`},
-		{"0s", `,"min_hold":"1h"`, "Its min-hold is cancelled, too, .* waits for it.", "Its min-hold stays, .*" + waits},
+		{"10s", "", nothing + ` Then The lock stays blocked for 10 s first\.`,
+			nothing + ` Then The lock stays blocked for 10 s first\.`},
+		{"0s", `,"min_hold":"1h"`, "Its min-hold is cancelled, too, .* instead.", "Its min-hold stays, .*" + waits},
 		{"0s", `,"min_hold":"1h","until_success":true`, nothing, nothing + waits},
 	}
 	b := newBrowser(t)
@@ -68,14 +68,14 @@ func TestTheMinHoldOfABrokenJobStaysUntilItIsUnblocked(t *testing.T) {
 	b.press("it hangs\r")
 	b.sees("#lock", "by the min-hold of its last run And until run cron has stopped.* Result broken, after ")
 	b.clickOn("Unblock …")
-	b.sees("dialog", "A waiting run still waits for the broken one to stop")
+	b.sees("dialog", "until run cron has stopped.* This cancels the min-hold")
 	b.click("#action-cancel")
 
 	broken.cancel()
 	b.sees("#lock", "by the min-hold of its last run Last run")
 	b.look("broken-min-hold")
 	b.clickOn("Unblock …")
-	b.sees("dialog", "A waiting run starts at once")
+	b.sees("dialog", "of its last run Last run.* This cancels the min-hold")
 	b.press("no invoice was sent\r")
 	b.sees("#lock", "^invoices Close reference · free")
 }

@@ -62,9 +62,9 @@ func TestOneUserFreezesAndAColleagueExtendsAndUnfreezes(t *testing.T) {
 	b.press("weekend" + kb.Enter)
 	b.sees("dialog", "^$")
 	b.sees(".freeze .primary", "^Unfreeze … Unfreeze …$")
-	b.confirm("Unfreeze …", "It stays frozen by 1 other freeze")
+	b.confirm("Unfreeze …", "Also there the freeze of prod")
 	b.sees(".freeze .primary", "^Unfreeze …$")
-	b.confirm("Unfreeze …", "New work can get it")
+	b.confirm("Unfreeze …", "Ends [^:]*:[^F]* Cancel")
 	b.sees("#attention, #list tbody", "^prod/api deploy.sh on runner-5")
 }
 
@@ -77,7 +77,7 @@ func TestLiftingTheHoldsOfAnotherUserIsNoLoss(t *testing.T) {
 	b.sees("#list", "test · https://ci.example.com/9 · failed: it is offline")
 	b.sees("#lock", "Reason https://ci.example.com/9 Failure it is offline .* Release …")
 	b.look("lift")
-	b.confirm("Release", "The failure counts as repaired")
+	b.confirm("Release", "The history names you. Alarms")
 	b.sees("#lock", "Before ui-tests on runner-9 released after [^:]* by anna")
 
 	c.post("/v1/locks/acquire", `{"ref":"lab/pixel","run_id":"booking","hold_for":"1h"}`)

@@ -76,7 +76,7 @@ func TestADeviceIsTakenOutOfServiceBorrowedAndBroughtBack(t *testing.T) {
 	b.look("resources-graph")
 
 	c.post("/v1/resources/set", `{"ref":"lab/tablet","labels":{"note":"<b>http://x.example</b>"}}`)
-	b.show("view=resources&search=os!=ios+tab")
+	b.show("view=resources&search=tab+os!=ios")
 	b.sees("#list tbody", "^lab/tablet free note=<b>http://x.example</b> Borrow Freeze$")
 	for _, step := range [][2]string{
 		{"Freeze", "out of service frozen · out of service · anna · no end note"}, {"Unfreeze", "free"},

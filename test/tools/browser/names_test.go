@@ -58,7 +58,7 @@ func TestTheDialogShowsWhatAFreezeCoversBeforeItIsSet(t *testing.T) {
 	b.open(n.url)
 	b.clickOn("Freeze …")
 	b.press("production" + kb.Tab + "INC-7" + kb.Enter)
-	b.sees("dialog", `production covers no known name. Did you mean prod ?\?.* Nothing was changed`)
+	b.sees("dialog", `production covers no known name. Did you mean prod ?\?.* It was not sent`)
 	if list := n.send("GET", "/v1/freezes", "").Body.String(); strings.Contains(list, "production") {
 		t.Errorf("the freeze was set: %s", list)
 	}

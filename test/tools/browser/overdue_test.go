@@ -1,6 +1,7 @@
 package browser
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -31,7 +32,7 @@ func TestOverdueJobsAndFailingDevicesAppearWithoutAnEvent(t *testing.T) {
 	b.show("view=resources&group=jobs&ref=jobs/backup")
 	b.sees("#attention, #lock", "^Overdue jobs/backup "+success+" jobs/backup Close .* ▲ overdue")
 	n.start("jobs/backup", "cron", "").finish("")
-	b.sees("#attention, #list", "^1 job: 1 ok No device matches")
+	b.sees("#attention, #list", "^Below jobs .* 1 job: 1 ok No device")
 }
 
 // withJobs leaves a job in each state. The clock must be 30 hours behind.
@@ -71,8 +72,8 @@ func TestJobsHaveTheirOwnTable(t *testing.T) {
 	b.sees("#list tbody", "^jobs/report ▲ overdue 29 h ago .* 4 min 3 h late expected every 26h "+
 		"jobs/invoices ▲ failing 12 failures in a row · exit status 1 20 h ago .* 17 min in 5 h .* "+
 		`jobs/reindex ► running started \d+ min ago · ci on runner-3 8 h ago .* 25 min in 17 h .* `+
-		"jobs/certs ▲ failed 1 failure .* jobs/cleanup ■ blocked frozen · audit .* jobs/vacuum ○ new never – .* "+
-		`jobs/backup ● ok done until .* 5 h ago .* 42 min in 20 h \d+ min expected every 26h$`)
+		"jobs/certs ▲ failed 1 failure .* jobs/cleanup ■ out of service frozen · audit .* jobs/vacuum ○ new never – .* "+
+		`jobs/backup ● ok blocked until .* 5 h ago .* 42 min in 20 h \d+ min expected every 26h$`)
 	b.sees("#list tbody .good, #list button", "^● ok$")
 	b.look("jobs")
 	b.click(".tiles .running")
@@ -83,15 +84,24 @@ func TestJobsHaveTheirOwnTable(t *testing.T) {
 }
 
 func TestACancelledJobIsNotOK(t *testing.T) {
-	n, b := newPastNode(t, day), newBrowser(t)
-	n.post("/v1/resources/set", `{"ref":"jobs/backup","expect":"26h"}`)
+	n, b := newPastNode(t, 0), newBrowser(t)
+	for ref, fields := range map[string]string{"jobs/backup": "", "jobs/slots": `,"limit":2,"min_hold":"12h"`} {
+		n.post("/v1/resources/set", `{"ref":%q,"expect":"26h"}`, ref)
+		n.start(ref, "cron", "").finish("")
+		j := n.start(ref, "cron", fields)
+		n.post("/v1/locks/release", `{"ref":%q,"run_id":%q,"session":%q,"failure":"exit 143","unfinished":true}`,
+			j.ref, j.run, j.session)
+	}
+	n.post("/v1/locks/acquire", `{"ref":"jobs/backup","run_id":"person","persistent":true}`)
+	for i := range 22 {
+		n.start("jobs/backup", fmt.Sprint("late-", i), "").cancel()
+	}
+	n.post("/v1/locks/release", `{"ref":"jobs/backup","run_id":"person"}`)
+	b.open(n.url + "/#view=jobs&ref=jobs/slots")
+	b.sees("#list tbody", "^jobs/backup ■ cancelled .* ago · exit 143 .* jobs/slots ■ cancelled .* ago · exit 143 ")
+	b.sees("#lock", "Result cancelled: exit 143")
 	n.start("jobs/backup", "cron", "").finish("")
-	j := n.start("jobs/backup", "cron", "")
-	n.post("/v1/locks/release", `{"ref":%q,"run_id":%q,"session":%q,"failure":"exit 143","unfinished":true}`,
-		j.ref, j.run, j.session)
-	n.moveTo(0)
-	b.open(n.url + "/#view=jobs")
-	b.sees("#list tbody", "^jobs/backup ■ cancelled .* ago · exit 143 ")
+	b.sees("#list tbody", "jobs/backup ● ok")
 }
 
 func TestAnOverdueJobIsFoundBehindAThousandDevices(t *testing.T) {

@@ -29,7 +29,7 @@ func TestFindOpenAndBreakByKeyboardWhileTheLeaderIsKilled(t *testing.T) {
 	c, b := newCluster(t), newBrowser(t)
 	node := c.Followers()[0]
 	b.open(c.link(node, c.user("anna", "break *")))
-	b.sees("body", "3 of 3 nodes, tolerates 1 failure.* · live anna.*No locks are held")
+	b.sees("body", "3 of 3 nodes, tolerates 1 failure.* · live anna.*No lock that you may read is held")
 	b.look("empty")
 	c.withThreeLocks()
 	b.sees("#list .name", "^prod/api prod/db devices$")
@@ -52,7 +52,7 @@ func TestFindOpenAndBreakByKeyboardWhileTheLeaderIsKilled(t *testing.T) {
 	b.look("three")
 
 	b.press(kb.Tab + kb.Tab + kb.Tab + kb.Enter)
-	b.sees("dialog", "Holder deploy.sh on runner-3.* Held for .* is told .* Next deploy.sh on runner-5")
+	b.sees("dialog", "Holder deploy.sh on runner-3.* Held for .* is told .* Waiting deploy.sh on runner-5")
 	b.look("break")
 	c.Leader().Kill()
 	b.sees("#health", "2 of 3 nodes, tolerates no failure · n. leads · live")
@@ -75,17 +75,17 @@ func TestFindOpenAndBreakByKeyboardWhileTheLeaderIsKilled(t *testing.T) {
 			n.Kill()
 		}
 	}
-	b.sees("#health", "1 of 3 nodes, too few · no leader · not live")
+	b.sees("#health", "1 of 3 nodes, too few · no leader known · not live")
 	b.show("ref=prod/api")
-	b.sees("body", "There is no leader.*prod/db.*runner is dead.*Holder pg_dump.*no lock can be changed")
+	b.sees("body", "knows no leader.*prod/db.*runner is dead.*Holder pg_dump.*no lock can be changed")
 	b.sees("#banner", `running jobs are stopped`)
-	b.sees("#banner", `Next: start lockd on n\d and n\d, or repair.*stop lockd on n\d and run sudo lockd recover`)
+	b.sees("#banner", `Next: open this page on n\d and n\d.*repair.*start lockd there.*stop lockd on n\d and run sudo lockd recover`)
 	b.sees("main button", "^$")
 	b.look("no-leader")
 	node.Kill()
 	b.sees("#banner", "This node does not answer. What you see is from")
 	node.Start()
-	b.sees("body", "There is no leader.*has not caught up since it started.*does not know the locks yet")
+	b.sees("body", "knows no leader.*has not caught up since it started.*does not know the locks yet")
 	b.look("restarted")
 	b.show("view=cluster")
 	b.sees("#cluster", "1 of 3 nodes, too few.*does not answer")
@@ -156,7 +156,7 @@ func TestTenTabsShareOneStream(t *testing.T) {
 	for range 9 {
 		b := first.another()
 		b.open(node.URL)
-		b.sees("#list", "No locks")
+		b.sees("#list", "No lock that")
 		tabs = append(tabs, b)
 	}
 	c.awaitEventStreams(node, 1)

@@ -133,7 +133,7 @@ func TestTheTimelineCountsOnlyKnownTimeAndStaysUpToDate(t *testing.T) {
 	b.follow(".lanes", "api")
 	b.sees(figures, "^prod – in use – typical wait prod/api 20 % in use 60 min typical wait$")
 	b.follow("#timeline nav", "Earlier")
-	b.sees("#timeline", "this range has no figures. No hold, wait or freeze is known in this day.$")
+	b.sees("#timeline", "this range has no figures. No hold, wait or freeze that you may read is known in this day.$")
 }
 
 func TestASpanIsChosenByKeyboardAndByTouch(t *testing.T) {
@@ -185,7 +185,7 @@ func TestTheTimelineFollowsTheRulesAndNeedsNoLeader(t *testing.T) {
 	b.sees("#timeline > p", "is a bad name")
 	c.Nodes[1].Kill()
 	c.Nodes[2].Kill()
-	b.sees("#banner", "There is no leader")
+	b.sees("#banner", "knows no leader")
 	b.show("key=a/key")
 	b.follow("#lock", "Timeline")
 	b.sees("#timeline h2, .lanes .lane > :first-child", "^The key a/key a/key$")

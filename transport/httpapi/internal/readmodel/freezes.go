@@ -104,7 +104,7 @@ func (t *tableReader) visibleFreezes(prefix, afterRef, afterID string) iter.Seq[
 	}
 }
 
-// addFreezes adds the newest freezes that match q to an overview.
+// addFreezes adds the most urgent freezes that match q to an overview.
 func (t *tableReader) addFreezes(page *api.Overview, q *OverviewQuery) {
 	found, partial := t.findFreezes(q.Prefix, q)
 	if partial && q.Prefix == "" && q.Search != "" { // the beginning of a name finds its freezes among any number
@@ -113,7 +113,7 @@ func (t *tableReader) addFreezes(page *api.Overview, q *OverviewQuery) {
 	}
 	slices.SortFunc(found, func(a, b *gate.FreezeRecord) int { return cmp.Compare(b.Window.Token, a.Window.Token) })
 	found = slices.Compact(found)
-	for _, f := range found[:min(len(found), maxQueued)] {
+	for _, f := range mostUrgent(found, func(f *gate.FreezeRecord) gate.Name { return f.Name }) {
 		page.Freezes = append(page.Freezes, t.freeze(f))
 	}
 	page.FreezeCount = len(found)

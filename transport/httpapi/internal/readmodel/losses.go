@@ -24,18 +24,19 @@ func (t *tableReader) losses(q *Query) (page api.LossList) {
 
 // endings returns a page of all, which is oldest first, beginning with the newest.
 func (t *tableReader) endings(q *Query, all []*gate.Ending) (page []api.Break, next string) {
-	last, search := q.Number, strings.ToLower(q.Search)
-	hasSearch := func(text string) bool { return strings.Contains(strings.ToLower(text), search) }
+	last, matches := q.Number, matcher(q.Search)
 	for _, e := range slices.Backward(all) {
 		if last != 0 && e.Order >= last || !strings.HasPrefix(e.Name.Text, q.Text) || !t.rules.Sees(e.Name, e.Scope) {
 			continue
 		}
 		holder := Client(e.Client)
 		texts := []string{e.Name.Text, e.Run, e.User.Name(), e.Reason, holder.Name, holder.Host}
+		isFound := matches(e.Name, e.Owner(), e.Client, e.Reason)
 		if by := e.By; by != nil {
 			texts = append(texts, by.Reason, by.Caller.User.Name(), by.Client.Name, by.Client.Host)
+			isFound = isFound || matches(gate.Name{}, gate.Owner{User: by.Caller.User}, &by.Client, by.Reason)
 		}
-		if !slices.ContainsFunc(texts, hasSearch) {
+		if !isFound {
 			continue
 		}
 		if len(page) == q.Limit || t.isFull() {

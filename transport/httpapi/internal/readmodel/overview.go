@@ -2,7 +2,6 @@ package readmodel
 
 import (
 	"cmp"
-	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -92,11 +91,7 @@ func (t *tableReader) overview(q *OverviewQuery) *api.Overview {
 	}
 	slices.SortFunc(rows, func(a, b overviewRow) int { return compareRows(&a, &b, q.Order) })
 	page := &api.Overview{Total: len(rows), Partial: partial}
-	for _, token := range slices.Backward(slices.Sorted(maps.Keys(attention))) {
-		if len(page.Attention) < maxQueued {
-			page.Attention = append(page.Attention, t.namedHold(attention[token]))
-		}
-	}
+	t.addAttention(page, attention)
 	t.addFreezes(page, q)
 	t.addTroubledResources(page, q)
 	t.size = 0
@@ -152,16 +147,6 @@ func (t *tableReader) treeSummaries(refs []string, search gate.Search) (list []*
 		list = append(list, x)
 	}
 	return list
-}
-
-// matcher returns a function for gate.Search that looks for a text, in upper or lower case.
-func matcher(search string) func(gate.Name, gate.Owner, *gate.Client, string) bool {
-	search = strings.ToLower(search)
-	has := func(text string) bool { return strings.Contains(strings.ToLower(text), search) }
-	return func(name gate.Name, run gate.Owner, c *gate.Client, reason string) bool {
-		return search == "" || has(name.Text) || has(run.Run) || has(run.User.Name()) ||
-			has(reason) || c != nil && (has(c.Name) || has(c.Host))
-	}
 }
 
 // withTreeLocks returns a row for each name in found, and relates each tree lock to the names below it.
@@ -241,7 +226,7 @@ func compareRows(a, b *overviewRow, order api.Order) int {
 	if first != 0 {
 		return first
 	}
-	return cmp.Or(cmp.Compare(b.Name.Kind, a.Name.Kind), strings.Compare(a.Name.Text, b.Name.Text))
+	return cmp.Or(cmp.Compare(b.Name.Kind, a.Name.Kind), compareNaturally(a.Name.Text, b.Name.Text))
 }
 
 func (r *overviewRow) heldSince() gate.Wall {

@@ -92,6 +92,10 @@ func (t *tableReader) waiters(waiters []gate.QueuedRequest) []api.Wait {
 		if by := wait.PromotedBy; by != nil {
 			t.countBytes(by.Reason)
 		}
+		if slices.ContainsFunc(w.At, func(at string) bool { return at != w.Name.Text }) {
+			wait.BlockedAt = w.At
+			t.size += len(strings.Join(w.At, ""))
+		}
 		if w.Request.Any > 0 && wait.Where == nil {
 			wait.PoolSize = len(w.Request.Wants)
 		}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"lockd/api"
+	"lockd/fsm/access"
 	"lockd/gate"
 )
 
@@ -43,7 +44,8 @@ func (t *tableReader) resources(q *Query) (page api.ResourceList) {
 			}
 			resource.Freezes = t.freezes(t.view.FreezesOver(x.Name, partSize))
 			resource.TrackRecord = t.trackRecord(x.Name)
-			t.countBytes(x.Name.Text, string(x.Labels), resource.LastFailure)
+			resource.May = t.strongestRight(x.Name).String()
+			t.countBytes(x.Name.Text, string(x.Labels), resource.LastFailure, resource.Cancellation)
 			page.Resources = append(page.Resources, resource)
 		}
 	}
@@ -54,6 +56,16 @@ func (t *tableReader) resources(q *Query) (page api.ResourceList) {
 	return page
 }
 
+// strongestRight is for a name that the caller may read.
+func (t *tableReader) strongestRight(name gate.Name) access.Verb {
+	for _, verb := range [...]access.Verb{access.Break, access.Lock} {
+		if _, ok := t.rules.Allows(verb, name); ok {
+			return verb
+		}
+	}
+	return access.Read
+}
+
 func (t *tableReader) trackRecord(name gate.Name) api.TrackRecord {
 	x := t.view.TrackRecord(name)
 	record := api.TrackRecord{
@@ -62,6 +74,9 @@ func (t *tableReader) trackRecord(name gate.Name) api.TrackRecord {
 	}
 	if x.SucceededAt != 0 {
 		record.SucceededAt = WallTime(x.SucceededAt)
+	}
+	if x.CancelledAt != 0 {
+		record.CancelledAt, record.Cancellation = WallTime(x.CancelledAt), x.Cancellation
 	}
 	if x.Expect != 0 {
 		record.DueAt = WallTime(x.DueAt())

@@ -1,4 +1,4 @@
-package clients
+package real
 
 import (
 	"fmt"
@@ -9,31 +9,31 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-
-	"lockd/test/real"
 )
 
-// A partition cuts one node off from its peers, while clients still reach it. It needs Linux, but not root.
-type partition struct{ victim atomic.Pointer[real.Node] }
+// A Partition cuts one node off from its peers, while clients still reach it. It needs Linux, but not root.
+type Partition struct{ victim atomic.Pointer[Node] }
 
-// newPartition must precede the start of the nodes.
-func newPartition(x *trial) *partition {
-	p := new(partition)
-	for _, n := range x.Nodes {
+// NewPartition must precede the start of the nodes.
+func (c *Cluster) NewPartition() *Partition {
+	p := new(Partition)
+	for _, n := range c.Nodes {
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
-		x.must(err)
+		if err != nil {
+			c.tb.Fatal(err)
+		}
 		n.AddProxy(peerListener{listener, p, n})
 	}
 	return p
 }
 
-// cut lasts until the test ends.
-func (p *partition) cut(n *real.Node) { p.victim.Store(n) }
+// Cut lasts until the test ends.
+func (p *Partition) Cut(n *Node) { p.victim.Store(n) }
 
 type peerListener struct {
 	net.Listener
-	partition *partition
-	node      *real.Node
+	partition *Partition
+	node      *Node
 }
 
 func (l peerListener) Accept() (net.Conn, error) {
@@ -47,7 +47,7 @@ func (l peerListener) Accept() (net.Conn, error) {
 }
 
 // hasDialled reports whether the other end of conn is a socket of n.
-func hasDialled(n *real.Node, conn net.Conn) bool {
+func hasDialled(n *Node, conn net.Conn) bool {
 	ends := fmt.Sprintf(":%04X 0100007F:%04X ",
 		conn.RemoteAddr().(*net.TCPAddr).Port, conn.LocalAddr().(*net.TCPAddr).Port)
 	var sockets []byte
