@@ -3458,7 +3458,7 @@ components:
           type: array
           items: {$ref: '#/components/schemas/Obstacle'}
         expiring_tokens:
-          description: The first 20 API tokens that are in use and expire within a week
+          description: The first 20 API tokens that are in use, and expire within a week or have expired within a day
           type: array
           items: {$ref: '#/components/schemas/ExpiringToken'}
         trying:

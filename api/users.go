@@ -38,7 +38,7 @@ type Expiry struct {
 	Until time.Time `json:"until,omitzero"`
 }
 
-// ExpiringToken is an API token that is in use, and expires within a week.
+// ExpiringToken is an API token that is in use, and expires within a week or has expired within a day.
 type ExpiringToken struct {
 	// User is absent unless the caller is that user or an admin.
 	User      string    `json:"user,omitzero"`

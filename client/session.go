@@ -50,6 +50,8 @@ type session struct {
 	// closing says that a release is closing the session.
 	closing     atomic.Bool
 	jobHasEnded atomic.Bool
+	// denial is why the cluster has refused the API token since the last renewal, or nil.
+	denial atomic.Pointer[error]
 	// ctx ends with the session. Its cause says why.
 	ctx    context.Context
 	cancel context.CancelCauseFunc
@@ -255,6 +257,9 @@ func (s *session) keepaliveLoop() {
 			return
 		case s.ctx.Err() == nil:
 			failures++
+			if errors.Is(err, ErrUnauthenticated) {
+				s.denial.Store(new(err))
+			}
 			s.c.warn(joblease.LogKeepaliveRefused, "session", s.id, "error", err)
 		}
 	}
@@ -268,6 +273,7 @@ func (s *session) untilKeepalive() time.Duration {
 // renewLease records that a keepalive was acknowledged. The lease counts from before
 // it was sent (rule 8).
 func (s *session) renewLease(sent time.Duration) {
+	s.denial.Store(nil)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.leaseEnd = max(s.leaseEnd, sent+s.ttl-s.margin)
@@ -344,7 +350,11 @@ func (s *session) blamePause(cause error) error {
 // the lease is over.
 func (s *session) isAlive() bool {
 	if s.ctx.Err() == nil && s.lifeLeft() <= 0 {
-		s.end(ErrLeaseExpired)
+		var cause error = ErrLeaseExpired
+		if denial := s.denial.Load(); denial != nil {
+			cause = fmt.Errorf("%w: %v", cause, *denial) // a loss must not look like a refused call
+		}
+		s.end(cause)
 	}
 	return s.ctx.Err() == nil
 }

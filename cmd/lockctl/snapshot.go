@@ -227,6 +227,12 @@ func (a *app) upgradeFinish() *cli.Command {
 build no longer starts.
 
   sudo lockctl upgrade finish`,
-		Action: a.request(0, 0, func(ctx context.Context, r *request) error { return a.printChange(r.cluster.UpgradeFinish(ctx)) }),
+		Action: a.request(0, 0, func(ctx context.Context, r *request) error {
+			if err := a.printChange(r.cluster.UpgradeFinish(ctx)); err != nil {
+				return err
+			}
+			a.sayFormerTokens(ctx, r)
+			return nil
+		}),
 	}
 }

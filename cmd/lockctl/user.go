@@ -49,7 +49,7 @@ rules and the same file changes nothing, and succeeds.
   sudo lockctl user add ann --allow 'read *' --allow 'break staging' --for 90d`,
 		Flags: append([]cli.Flag{allowFlag(&rules), fileFlag()}, expiryFlags("never")...),
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
-			expiry, err := readExpiry(r.Context)
+			expiry, err := a.readExpiry(r.Context)
 			if err = cmp.Or(err, checkRules(r, rules)); err != nil {
 				return err
 			}
@@ -92,7 +92,7 @@ the cluster key is being rotated.
 }
 
 func (a *app) rotate(ctx context.Context, r *request) error {
-	expiry, err := readExpiry(r.Context)
+	expiry, err := a.readExpiry(r.Context)
 	if err != nil {
 		return err
 	}
@@ -199,6 +199,9 @@ func (a *app) canCommand() *cli.Command {
 			case err != nil:
 				return err
 			case got.Allowed:
+				if u := readUser(ctx, r); u != nil && u.Token.Expired && !u.FormerToken {
+					a.out.Say("warning: the token of %s expired at %s", u.Name, render.Time(u.Token.ExpiresAt))
+				}
 				return a.out.PrintLines(got, "yes: "+got.Rule)
 			default:
 				text := fmt.Sprintf("no: no rule allows it. %s has: %s", r.args[0], cmp.Or(strings.Join(got.Allow, "; "), "none"))

@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -10,6 +12,7 @@ import (
 	"lockd/api"
 	"lockd/cmd/lockctl/internal/cmdline"
 	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/lazyregexp"
 	"lockd/cmd/lockctl/internal/render"
 )
 
@@ -21,7 +24,10 @@ func expiryFlags(byDefault string) []cli.Flag {
 	}
 }
 
-func readExpiry(c *cli.Context) (api.Expiry, error) {
+// bareLength matches a --for without a unit. Elsewhere that means seconds, but for a token people may mean days.
+var bareLength = lazyregexp.New(`-for[ =][\d.]+( |$)`)
+
+func (a *app) readExpiry(c *cli.Context) (api.Expiry, error) {
 	switch hasFor, hasUntil := c.IsSet("for"), c.IsSet("until"); {
 	case hasFor && hasUntil:
 		return api.Expiry{}, exit.Usagef("choose --for or --until, not both")
@@ -29,6 +35,8 @@ func readExpiry(c *cli.Context) (api.Expiry, error) {
 		return api.Expiry{}, exit.Usagef("--forever contradicts --for and --until")
 	case hasFor && c.Duration("for") < time.Second:
 		return api.Expiry{}, exit.Usagef("--for %v: choose 1s or more", c.Duration("for"))
+	case hasFor && bareLength().MatchString(strings.Join(a.line.Args, " ")):
+		return api.Expiry{}, exit.Usagef("--for needs a unit here, such as 90d or 12h")
 	case hasUntil:
 		end, err := cmdline.ParseEnd(c.String("until"), time.Now())
 		if err != nil {
@@ -73,5 +81,18 @@ func (a *app) sayFormerExpiry(at time.Time) {
 		a.out.Say("the former token works for a week, until %s. %s", render.Time(at), revoke)
 	case at.After(time.Now()):
 		a.out.Say("the former token works until it expires at %s. %s", render.Time(at), revoke)
+	}
+}
+
+// sayFormerTokens names the users whose former tokens are going to expire. It says nothing if it cannot tell.
+func (a *app) sayFormerTokens(ctx context.Context, r *request) {
+	list, err := r.cluster.UserList(ctx)
+	if err != nil {
+		return
+	}
+	users := slices.DeleteFunc(list.Users, func(u api.User) bool { return !u.FormerToken || u.Former.ExpiresAt.IsZero() })
+	if len(users) > 0 {
+		a.out.Say("the former tokens of these users expire within a week, so give their clients the newest file: %s",
+			render.JoinFunc(users, ", ", func(u api.User) string { return u.Name }))
 	}
 }

@@ -75,29 +75,36 @@ func (r *Registry) NeedsNote(t Token, now gate.Wall) bool {
 	return life != nil && (day(life.Used) != day(now) || life.Used < u.Life.Used && u.Life.Used <= now)
 }
 
-// An Expiry is the end of a token that still works.
+// An Expiry is the end of a token.
 type Expiry struct {
 	Token    Token
 	At       gate.Wall
 	IsFormer bool
+	// IsDone says that ExpireTokens has ended the token.
+	IsDone bool
 	// IsInUse says that a client probably relies on the token.
 	IsInUse bool
 }
 
-// Expiries returns those of all tokens, the earliest first. It takes time in proportion to the users.
+// Expiries returns those that are to come and those of the last day, the earliest first. It takes time in proportion
+// to the users.
 func (r *Registry) Expiries(now gate.Wall) (all []Expiry) {
-	isRecent := func(used gate.Wall) bool { return used != 0 && now-used < wall(InUseFor) }
+	add := func(u *User, serial uint64, mayBeInUse bool) {
+		l := u.life(serial)
+		if l == nil || l.Until == 0 || l.Expired && now-l.Until > wall(24*time.Hour) {
+			return
+		}
+		all = append(all, Expiry{
+			Token: Token{u.ID(), serial}, At: l.Until, IsFormer: serial != u.Serial, IsDone: l.Expired,
+			IsInUse: mayBeInUse && l.Used != 0 && now-l.Used < wall(InUseFor),
+		})
+	}
 	for _, u := range r.users {
-		if l := u.Life; l.Until != 0 && !l.Expired {
-			all = append(all, Expiry{Token: Token{u.ID(), u.Serial}, At: l.Until, IsInUse: isRecent(l.Used)})
-		}
-		if l := u.FormerLife; l.Until != 0 && !l.Expired {
-			// Every rotation leaves a former token that was in use a moment ago. That alone is no reason to warn.
-			isLatest := l.Used >= u.Life.Used
-			isUsedDaily := day(l.Used) > day(u.Life.Made) && day(l.Used)+1 >= day(now)
-			isInUse := isRecent(l.Used) && (isLatest || isUsedDaily)
-			all = append(all, Expiry{Token: Token{u.ID(), u.Serial - 1}, At: l.Until, IsFormer: true, IsInUse: isInUse})
-		}
+		// Every rotation leaves a former token that was in use a moment ago. That alone is no reason to warn.
+		used := u.FormerLife.Used
+		isUsedDaily := day(used) > day(u.Life.Made) && day(used)+1 >= day(now)
+		add(u, u.Serial, true)
+		add(u, u.Serial-1, used >= u.Life.Used || isUsedDaily)
 	}
 	slices.SortStableFunc(all, func(a, b Expiry) int { return cmp.Compare(a.At, b.At) })
 	return all

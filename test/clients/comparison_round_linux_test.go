@@ -103,7 +103,7 @@ func (l divertingListener) Accept() (net.Conn, error) {
 			close(l.to)
 			return nil, err
 		}
-		if !l.from.Running() || !hasDialled(l.from, conn) {
+		if !l.from.Running() || !real.HasDialled(l.from, conn) {
 			return conn, nil
 		}
 		l.to <- conn

@@ -69,6 +69,7 @@ var scenarios = []struct {
 	{name: "obeys HTTP_PROXY", run: obeysProxyVariables},
 	{name: "obeys HTTPS_PROXY", run: obeysProxyVariables, closed: true},
 	{name: "reads credentials, also rotated ones", run: readsCredentials, closed: true},
+	{name: "says that its token has expired", run: saysThatItsTokenHasExpired, closed: true},
 	{name: "keeps a lock with the new CA and addresses in its files", run: rereadsFiles, closed: true},
 	{name: "keeps a lock through a key rotation and later restarts", run: outlivesKeyRotation, closed: true},
 	{name: "trusts an intermediate CA without its root", run: trustsIntermediateCA, closed: true},

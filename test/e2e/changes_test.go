@@ -52,10 +52,10 @@ func TestTheLogOfEachNodeTellsWhoChangedWhatOnce(t *testing.T) {
 		"rules_set" + byAnn + `name=ben allow=\["lock prod"\]`,
 		"token_rotated" + byAnn + "name=ben now=true",
 		"user_removed" + byAnn + "name=ben",
-		"frozen" + byAnn + `reference=brief owner=ann freeze_id=\S+ for=1s reason="it expires"`,
-		"frozen" + byAnn + `reference=prod owner=ann freeze_id=\S+ reason="an incident"`,
-		"unfrozen" + byAnn + `reference=prod owner=ann freeze_id=\S+ reason="an incident"`,
-		"lifted" + byAnn + `reference=lab run=repair token=\d+ reason=repaired`,
+		"frozen" + byAnn + `ref=brief owner=ann freeze_id=\S+ for=1s reason="it expires"`,
+		"frozen" + byAnn + `ref=prod owner=ann freeze_id=\S+ reason="an incident"`,
+		"unfrozen" + byAnn + `ref=prod owner=ann freeze_id=\S+ reason="an incident"`,
+		"lifted" + byAnn + `ref=lab run=repair token=\d+ reason=repaired`,
 		"hold broken",
 	}
 	expectChanges(t, c, want)

@@ -18,12 +18,13 @@ func TestATokenExpires(t *testing.T) {
 		await '! lockctl --credentials short.lockd list'
 		lockctl --credentials short.lockd run job -- true 2>&1 | grep -c 'the token expired at'
 		await 'lockctl user list | grep "^ci  *0 .* expired 2"'
+		lockctl can ci lock job 2>&1 | grep -c 'token of ci expired'
 		lockctl user rotate ci --file long.lockd --forever 2>/dev/null
 		lockctl user list | grep -c '^ci .* never'
 		lockctl user rotate ci --file next.lockd 2>&1 | grep -c 'former token works for a week.*--now'
-		for flags in '--for 0' '--until yesterday' '--for 1h --until tomorrow' '--for 1h --forever'; do
+		for flags in '--for 90' '--until yesterday' '--for 1h --until tomorrow' '--for 1h --forever'; do
 			lockctl user rotate ci --file bad.lockd $flags 2>/dev/null; echo $? $(ls bad.lockd 2>/dev/null)
-		done`, "1\nunused 0\n1\nrepeated 0\nlonger 1\n1\n1\n1\n64\n64\n64\n64"))
+		done`, "1\nunused 0\n1\nrepeated 0\nlonger 1\n1\n1\n1\n1\n64\n64\n64\n64"))
 }
 
 func TestTheCommandsOfUserRemoveLiftAllThatTheUserLeaves(t *testing.T) {

@@ -42,12 +42,12 @@ func (l peerListener) Accept() (net.Conn, error) {
 		return nil, err
 	}
 	victim := &l.partition.victim
-	isVictims := sync.OnceValue(func() bool { return victim.Load() == l.node || hasDialled(victim.Load(), conn) })
+	isVictims := sync.OnceValue(func() bool { return victim.Load() == l.node || HasDialled(victim.Load(), conn) })
 	return &peerConn{conn, func() bool { return victim.Load() != nil && isVictims() }}, nil
 }
 
-// hasDialled reports whether the other end of conn is a socket of n.
-func hasDialled(n *Node, conn net.Conn) bool {
+// HasDialled reports whether the other end of conn is a socket of n.
+func HasDialled(n *Node, conn net.Conn) bool {
 	ends := fmt.Sprintf(":%04X 0100007F:%04X ",
 		conn.RemoteAddr().(*net.TCPAddr).Port, conn.LocalAddr().(*net.TCPAddr).Port)
 	var sockets []byte

@@ -48,6 +48,8 @@ type authenticator struct {
 	*Config
 	limits *admission.Limits
 	owners tokenOwners
+	// signedOut has the sign-outs at this node, which the log may lack.
+	signedOut signin.Ended
 }
 
 // admit sets the user of x.who, and returns the problem of a caller who cannot have the right.
@@ -215,13 +217,20 @@ func notLocal(socket string) *api.Problem {
 			"use lockctl with --addr unix:"+cmp.Or(socket, "PATH"))
 }
 
+// cookies from below access.LifeLevel stop working at that level, because the log has no record of their sign-outs.
 func (a *authenticator) cookies() signin.Cookies {
-	return signin.Cookies{Cluster: a.ClusterID, Keys: a.SignInKeys}
+	if a.Node.Level() < access.LifeLevel {
+		return signin.Cookies{Scope: a.ClusterID + " without sign-outs", Keys: a.SignInKeys}
+	}
+	return signin.Cookies{Scope: a.ClusterID, Keys: a.SignInKeys}
 }
 
 // ticketOf returns the sign-in that the node's own page has sent, or nil. The page opens no stream, which would not
 // notice the end of a sign-in.
 func (a *authenticator) ticketOf(x *exchange) *signin.Ticket {
+	if x.r.Header[api.HeaderPageKey] == nil { // most requests
+		return nil
+	}
 	ticket, found := a.cookies().Read(x.r)
 	if !found || !sameOrigin(x.r) || x.route == "GET /v1/stream" {
 		return nil
@@ -237,7 +246,7 @@ func (a *authenticator) checkTicket(users *access.Registry, t *signin.Ticket) *a
 	case t.Until <= a.now():
 		return api.NewProblem(api.CodeUnauthenticated,
 			fmt.Sprintf("a sign-in lasts %v hours, and this one has expired; sign in again", signin.Lasts.Hours()))
-	case users.IsSignedOut(t.Token.User, t.ID()):
+	case users.IsSignedOut(t.Token.User, t.ID()) || a.signedOut.Has(*t):
 		return api.NewProblem(api.CodeUnauthenticated, "you have signed out; sign in again")
 	}
 	return nil

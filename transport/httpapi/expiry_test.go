@@ -29,6 +29,7 @@ func TestAnExpiredTokenIsRefusedAndEndsItsWaitingRequest(t *testing.T) {
 		(<-waiting).is(401).shows("the token expired at 2000-01-01T00:00:1")
 		ann.get("/v1/locks/prod").shows(`"waiter_count":0`)
 		ci.get("/v1/locks").is(401).shows("lockctl user rotate ci")
+		ann.get("/v1/status").shows(`"expiring_tokens":[{"expires_at":"2000-01-01T00:00:1`)
 		h.post("/v1/login", `{"token":"`+ci.token+`"}`).is(401).shows("expired")
 		h.rotate("ci", "{}").get("/v1/locks").is(200)
 		ci.get("/v1/locks").is(401).shows("use the user's newer credentials")

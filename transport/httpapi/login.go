@@ -60,12 +60,17 @@ func (h *loginHandler) deleteCookie(x *exchange) {
 	}
 }
 
-// logout deletes the cookie, and has all nodes refuse copies of it. They can do that only from access.LifeLevel on.
+// logout deletes the cookie. This node refuses copies of it at once. The others learn of that through the log, which
+// needs access.LifeLevel.
 func (h *loginHandler) logout(x *exchange, _ *request) *api.Problem {
 	h.deleteCookie(x)
 	ticket, found := h.auth.cookies().Read(x.r)
-	if !found || ticket.Until <= h.auth.now() || h.auth.Node.Level() < access.LifeLevel {
+	if !found || ticket.Until <= h.auth.now() {
 		return x.done("signed out")
+	}
+	h.auth.signedOut.Add(ticket, h.auth.now())
+	if h.auth.Node.Level() < access.LifeLevel {
+		return x.done("signed out at this node; other nodes accept a copy of the sign-in until `lockctl upgrade finish`")
 	}
 	if p := h.auth.catchUp(x); p != nil {
 		return p

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"lockd/api"
+	"lockd/cluster"
 	"lockd/fsm/access"
 	"lockd/transport/httpapi"
 )
@@ -160,5 +161,26 @@ func TestASignInOutlastsARotationOfTheClusterKeyButNotItsOwnKey(t *testing.T) {
 		p.look().shows(`"user":"ann"`)
 		keys = keys[:1]
 		p.look().shows(`"user":"nobody"`)
+	})
+}
+
+// levelled is a node that claims a level.
+type levelled struct {
+	*cluster.Node
+	level *uint32
+}
+
+func (n levelled) Level() uint32 { return *n.level }
+
+func TestBelowLevel6ASignInEndsAtItsNodeOrWithTheUpgrade(t *testing.T) {
+	level := uint32(5)
+	withWrappedNode(t, func(n *cluster.Node) httpapi.Node { return levelled{n, &level} }, func(_ *testing.T, h *harness) {
+		ann := h.with(h.post("/v1/users", `{"name":"ann","allow":[]}`))
+		left, stays := h.signInAs(ann), h.signInAs(ann)
+		left.signOut().is(200).shows("upgrade finish")
+		left.look().is(401)
+		stays.look().shows(`"user":"ann"`)
+		level = 6
+		stays.look().shows(`"user":"nobody"`)
 	})
 }

@@ -143,6 +143,7 @@ class Session:
         self._seqs = Seqs()
         self._why_over, self.is_gone = "", False
         self._lease = now(), worker.stalled()  # as of the last keepalive
+        self._denial = ""  # why the cluster has refused the API token since then
         self._lease_end = math.inf  # until it is open
         self._losses = 0
         self._unaudited: set[Claim] = set()
@@ -161,12 +162,12 @@ class Session:
         """Returns why the session is over, or nothing. It reads the clock, and any thread may call it."""
         if now() >= self._lease_end and not self._why_over:
             stall = worker.stalled() - self._lease[1]
-            self._why_over = "no keepalive was answered in time" if stall < self.ttl / 4 else (
+            self._why_over = (self._denial or "no keepalive was answered in time") if stall < self.ttl / 4 else (
                 f"this process could not send keepalives for {stall:.1f} s: it was paused, or a call kept the GIL")
         return self._why_over
 
     def _renew(self, sent: float, stalled: float) -> None:
-        self._lease = sent, stalled
+        self._lease, self._denial = (sent, stalled), ""
         self._lease_end = sent + self.ttl - min(self.ttl / 10, 2)  # leaves the work time to stop
 
     def end(self, why: str) -> None:
@@ -271,6 +272,8 @@ class Session:
     def _note_error(self, error: Error) -> None:
         if isinstance(error, Refused) and error.code == "session_not_found":
             self.note_losses({"ended": True})
+        elif isinstance(error, Refused) and error.code == "unauthenticated":
+            self._denial = f"its keepalives were refused as {error}"
 
     def note_losses(self, report: dict[str, Any]) -> None:
         """Takes the response to a keepalive, or a report from the stream."""

@@ -3,7 +3,6 @@ import type { Json } from "./json.js";
 
 /** These replace the details that advise on HTTP. */
 const TEXTS = new Map<string, string>(Object.entries({
-  unauthenticated: "the cluster needs valid credentials; set LOCKD_CREDENTIALS or the option credentials",
   session_not_found: "the session has expired or was closed",
   frozen: "the cluster was restored, and grants nothing until an admin thaws it",
   no_leader: "the node knows no leader",

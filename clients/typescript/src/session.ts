@@ -4,7 +4,7 @@ import { measureStalls, now, stalled, waitAtMost, whenDue } from "./clock.js";
 import type { Cluster } from "./cluster.js";
 import { freeSpareFile, reserveFiles } from "./connections.js";
 import { Deadline, MAX_STALL_MS } from "./deadline.js";
-import { Unavailable } from "./errors.js";
+import { isRefused, Unavailable } from "./errors.js";
 import type { Json } from "./json.js";
 import { ATTEMPT_MS, MAX_BATCH } from "./limits.js";
 import type { Sender } from "./sender.js";
@@ -34,6 +34,8 @@ export class Session {
   renewedAt: number;
   /** What the acquire sends to open the session, while that may be only reserved. */
   toOpen?: Json;
+  /** Says why the cluster has refused the API token since the last renewal, if it has. */
+  denial?: string;
   #stalledAtRenewal = stalled();
   #isRenewed = true;
   readonly #keeper: Keeper;
@@ -78,7 +80,7 @@ export class Session {
       const stalledMs = stalled() - this.#stalledAtRenewal;
       this.stopRenewing();
       this.onLoss(stalledMs < this.ttlMs / 4
-        ? "no keepalive was answered in time"
+        ? this.denial ?? "no keepalive was answered in time"
         : `this process was too late to renew it: it was paused, or its event loop was blocked, ` +
           `for ${(stalledMs / 1000).toFixed(1)} s of a TTL of ${this.ttlMs / 1000} s`);
     }
@@ -88,6 +90,7 @@ export class Session {
   /** Records the answer to a keepalive that was sent at `sent`. kept is undefined if the session is gone. */
   noteKeepalive(sent: number, kept?: Json): void {
     if (!this.hasLease()) return;
+    this.denial = undefined;
     if (kept) [this.renewedAt, this.#stalledAtRenewal] = [sent, stalled()];
     else this.stopRenewing();
     if (!kept || kept.lost) this.onLoss();
@@ -197,8 +200,10 @@ class Keeper {
         for (const kept of body.alive ?? []) alive.set(kept.id, kept);
         for (const session of batch) session.noteKeepalive(sent, alive.get(session.id));
       }
-    } catch {
-      // The next round tries again, until the leases are over.
+    } catch (error) { // the next round tries again, until the leases are over
+      if (isRefused(error, "unauthenticated")) {
+        for (const session of this.sessions) session.denial = `its keepalives were refused as ${(error as Error).message}`;
+      }
     }
     this.#nextAt = now() + timingBase(this.#ttlMs) / 20;
   }

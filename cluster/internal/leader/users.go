@@ -54,6 +54,9 @@ func (t *Term) expireTokens() (next gate.Wall, err error) {
 	now := t.env.ClusterClock.Wall()
 	var due []access.Token
 	for _, e := range t.replica.Users().Expiries(now) {
+		if e.IsDone {
+			continue
+		}
 		if e.At > now || len(due) == access.MaxTokens {
 			next = e.At
 			break

@@ -15,8 +15,12 @@ func findExpiringTokens(s *api.Status) (found []Problem) {
 		if t.Former {
 			what, remedy = "the former token", "give its clients the file from the last `lockctl user rotate`"
 		}
-		what = fmt.Sprintf("%s of %s is in use and expires at %s",
-			what, cmp.Or(t.User, "another user"), t.ExpiresAt.Format(time.RFC3339))
+		state := "is in use and expires"
+		if t.ExpiresAt.Before(s.Time) {
+			state = "was in use and expired"
+		}
+		what = fmt.Sprintf("%s of %s %s at %s",
+			what, cmp.Or(t.User, "another user"), state, t.ExpiresAt.Format(time.RFC3339))
 		found = append(found, Problem{levelWarning, what, remedy})
 	}
 	return found

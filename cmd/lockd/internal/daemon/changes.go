@@ -81,7 +81,7 @@ func changeFields(r *auditlog.Record) (fields []any) {
 	add("until", r.Until.Format(time.RFC3339), !r.Until.IsZero())
 	add("forever", r.Forever, r.Forever)
 	addText("key", r.Key)
-	addText("reference", r.Ref)
+	addText("ref", r.Ref)
 	addText("owner", r.Owner)
 	addText("run", r.RunID)
 	add("token", r.Token, r.Token != 0)

@@ -32,8 +32,8 @@ const ticketFormat = "%d:%d:%s"
 
 // Cookies are those of one cluster. They are safe for concurrent use.
 type Cookies struct {
-	// Cluster is the cluster's id. A restored cluster has the same keys, but has forgotten the last sign-outs.
-	Cluster string
+	// Scope tells apart the users of the same keys. A restored cluster has them, but has forgotten the last sign-outs.
+	Scope string
 	// Keys returns the keys that are accepted. The first one signs.
 	Keys func() [][]byte
 }
@@ -95,6 +95,6 @@ func (c Cookies) name(pageKey string) string {
 
 func (c Cookies) sign(key []byte, pageKey, ticket string) string {
 	mac := hmac.New(sha256.New, key)
-	_, _ = fmt.Fprintf(mac, "%q%q%q", c.Cluster, pageKey, ticket) // never fails
+	_, _ = fmt.Fprintf(mac, "%q%q%q", c.Scope, pageKey, ticket) // never fails
 	return base64.RawURLEncoding.EncodeToString(mac.Sum(nil))
 }

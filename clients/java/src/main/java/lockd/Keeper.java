@@ -96,8 +96,10 @@ final class Keeper {
             for (List<Session> batch : batches(isDue ? all : List.of())) {
                 renew(batch);
             }
-        } catch (LockdException e) {
-            // The next round tries again, until the leases are over.
+        } catch (LockdException e) { // the next round tries again, until the leases are over
+            if (RefusedException.is(e, "unauthenticated")) {
+                all.forEach(session -> session.noteDenial(e.getMessage()));
+            }
         }
         Thread.sleep(isDue ? Math.min(paceMs / 20, 1000) : tickMs);
     }

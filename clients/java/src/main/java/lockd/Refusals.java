@@ -7,7 +7,6 @@ final class Refusals {
     /** Returns a message that begins with the code. */
     static String describe(Json problem) {
         return problem.text("code") + ": " + switch (problem.text("code")) {
-            case "unauthenticated" -> "the cluster needs valid credentials; set LOCKD_CREDENTIALS, or pass them";
             case "session_not_found" -> "the session has expired or was closed";
             case "frozen" -> "the cluster was restored, and grants nothing until an admin thaws it";
             case "no_leader" -> "the node knows no leader";

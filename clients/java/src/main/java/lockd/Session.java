@@ -7,6 +7,7 @@ import java.util.concurrent.atomic.AtomicReference;
 /** A session's lease, as the client counts it. Keepalives and callers share it, so it takes no lock. */
 final class Session {
     static final String GONE = "it was broken or taken over, or its session has ended";
+    private static final String UNANSWERED = "no keepalive was answered in time";
     private static final long MAX_MARGIN_MS = 2000;
 
     private final String id;
@@ -15,6 +16,8 @@ final class Session {
     private volatile Json toOpen;
     private volatile boolean isRenewed = true;
     private volatile boolean isLossReported;
+    /** Is why the lease will be over if this process is not to blame. */
+    private volatile String whyUnrenewed = UNANSWERED;
     private final AtomicReference<Lease> lease;
 
     /**
@@ -94,7 +97,7 @@ final class Session {
             return known;
         }
         long stalledMs = Clock.stalled() - known.stalledMs;
-        String why = stalledMs < ttlMs / 4 ? "no keepalive was answered in time" : String.format(Locale.ROOT,
+        String why = stalledMs < ttlMs / 4 ? whyUnrenewed : String.format(Locale.ROOT,
                 "this process was too late to renew it: it was paused for %.1f s of a TTL of %.1f s",
                 stalledMs / 1000.0, ttlMs / 1000.0);
         return new Lease(known.renewedAt, known.stalledMs, why);
@@ -117,9 +120,15 @@ final class Session {
         onLoss.run();
     }
 
+    /** Records that the cluster has refused the API token of a keepalive. */
+    void noteDenial(String message) {
+        whyUnrenewed = "its keepalives were refused as " + message;
+    }
+
     /** Records the answer to a keepalive. {@code kept} is null if the session is gone. */
     void noteKeepalive(long sent, long stalledMs, Json kept) {
         if (expiry() == null && kept != null) {
+            whyUnrenewed = UNANSWERED;
             lease.updateAndGet(known -> known.expiry == null ? new Lease(sent, stalledMs, null) : known);
         }
         if (kept == null || kept.number("lost") > 0) {
