@@ -24,13 +24,15 @@ final class Acquisition {
     private final Deadline deadline;
     private final Cancellation closing;
     private final Openings openings;
+    private final IdleSessions idle;
     private final long waitEnd;
     private boolean isOverdue;
 
-    Acquisition(Request request, long timeoutMs, Cancellation closing, Openings openings) {
+    Acquisition(Request request, long timeoutMs, Cancellation closing, Openings openings, IdleSessions idle) {
         this.request = request;
         this.closing = closing;
         this.openings = openings;
+        this.idle = idle;
         options = request.options();
         deadline = new Deadline(timeoutMs, options.waitMs);
         waitEnd = Clock.now() + options.waitMs;
@@ -38,15 +40,27 @@ final class Acquisition {
 
     /** Returns a granted hold from {@code holds}. If it throws, nothing stays locked or queued. */
     Hold run(Supplier<Hold> holds, Json newSession, boolean mayReserve) throws InterruptedException {
-        // A reservation can fail, and then the call must start again. With latest, it must not.
-        for (boolean reserves = mayReserve && !options.latest;; reserves = false) {
+        boolean isInSeries = idle.noteLock();
+        // A reserved or an idle session may be gone, and then the call must start again. With latest, it must not.
+        for (boolean mayFail = !options.latest;; mayFail = false) {
             closing.check();
             Hold hold = holds.get();
             boolean outlastsRequest = waitEnd - Clock.now() > MAX_WAIT_MS;
+            boolean reserves = mayFail && mayReserve;
+            Session reused = null;
             try {
-                Json settings = newSession.with("reserve", reserves);
-                openings.inTurn(deadline, () -> hold.open(settings, deadline));
+                reused = mayFail ? idle.take() : null;
+                if (reused != null) {
+                    hold.reuse(reused);
+                } else {
+                    Json settings = newSession.with("reserve", reserves);
+                    openings.inTurn(deadline, () -> hold.open(settings, deadline));
+                }
                 acquire(hold);
+                // After a try, the first request may still be queued.
+                if (isInSeries && !options.latest && !isOverdue) {
+                    hold.allowReuse();
+                }
                 return hold;
             } catch (InterruptedException | RuntimeException | Error e) {
                 hold.endUndelivered(); // in an outage, it goes on in the background
@@ -65,7 +79,7 @@ final class Acquisition {
                     }
                     throw e;
                 }
-                if (Clock.now() >= waitEnd && !reserves) {
+                if (Clock.now() >= waitEnd && !reserves && reused == null) {
                     throw new UnavailableException("the request has lost its session: " + e.getMessage(), e);
                 }
             }
@@ -75,7 +89,8 @@ final class Acquisition {
 
     private void acquire(Hold hold) throws InterruptedException {
         long leftMs = Math.min(waitEnd - Clock.now(), MAX_WAIT_MS);
-        Json body = request.fields().with("run_id", hold.runId(), "session", hold.session().id(), "seq", 1,
+        Json body = request.fields().with("run_id", hold.runId(), "session", hold.session().id(),
+                "seq", hold.seq(Command.ACQUIRE), "acked", hold.formerSeq() > 0 ? hold.formerSeq() : null,
                 "open", hold.session().toOpen(), "wait", Json.duration(leftMs), "latest", options.latest && leftMs > 0,
                 "reason", options.reason, "min_hold", Json.duration(options.minHoldMs), "first", options.first,
                 "keep_on_failure", Json.duration(options.keepOnFailureMs), "outer_run_id", options.outerRunId,
@@ -87,7 +102,8 @@ final class Acquisition {
                 hold.cancellation().sleep(REPEAT_MS);
                 // A try gets the refusal that the cluster is late with, or a grant that has just been made.
                 isOverdue = Clock.now() >= waitEnd + WAIT_SLACK_MS;
-                answer = send(hold, isOverdue ? body.with("wait", null, "latest", null, "seq", 2) : body, true);
+                Json next = isOverdue ? body.with("wait", null, "latest", null, "seq", hold.seq(Command.TRY)) : body;
+                answer = send(hold, next, true);
             }
             hold.accept(answer);
         } catch (InterruptedException | RuntimeException e) {

@@ -8,7 +8,8 @@ import java.util.concurrent.ConcurrentHashMap;
 /** Releases locks when the JVM exits. Other threads run on during shutdown hooks, so their locks must stay. */
 final class Exit {
     private final Set<Hold> holds = ConcurrentHashMap.newKeySet();
-    /** Is registered only while there are holds, because it keeps the class loader of the application. */
+    private final Set<IdleSessions> idle = ConcurrentHashMap.newKeySet();
+    /** Is registered only while it has work, because it keeps the class loader of the application. */
     private final Thread hook = Threads.daemon("exit", this::releaseAll);
     private boolean isRegistered;
 
@@ -21,8 +22,18 @@ final class Exit {
         });
     }
 
+    void add(IdleSessions sessions) {
+        idle.add(sessions);
+        updateHook();
+    }
+
+    void remove(IdleSessions sessions) {
+        idle.remove(sessions);
+        updateHook();
+    }
+
     private synchronized void updateHook() {
-        boolean isNeeded = !holds.isEmpty();
+        boolean isNeeded = !holds.isEmpty() || !idle.isEmpty();
         try {
             if (isNeeded && !isRegistered) {
                 Runtime.getRuntime().addShutdownHook(hook);
@@ -42,6 +53,7 @@ final class Exit {
                 .map(thread -> thread.getKey()).toList();
         Hold.abortAll(holds.stream().filter(hold -> hold.isEnding() || hasStopped(hold, exiting)).toList(),
                 "the JVM is exiting");
+        IdleSessions.closeAll(List.copyOf(idle));
     }
 
     private static boolean isExit(StackTraceElement frame) {

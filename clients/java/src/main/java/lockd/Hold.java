@@ -7,8 +7,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 
 /**
- * A request and what it was granted, until it is given back. Each hold has a session of its own. Closing that ends the
- * hold, the waiting request and any late copy of it. clients/DESIGN.md has the table of its phases.
+ * A request and what it was granted, until it is given back. No other hold uses its session meanwhile. Closing that
+ * ends the hold, the waiting request and any late copy of it. clients/DESIGN.md has the table of its phases.
  */
 final class Hold {
     /** If no node works on a release for that long, it goes on in the background. */
@@ -45,6 +45,8 @@ final class Hold {
     /** The thread that a loss interrupts, or null. */
     private volatile Thread holder;
     private volatile Session session;
+    /** The last number that former locks have used in the session, or 0. */
+    private volatile long formerSeq;
     /** Is empty until the phase is HELD. */
     private volatile List<Json> grants = List.of();
     /** Changes only under the monitor. */
@@ -59,13 +61,13 @@ final class Hold {
     /** The program was told of a loss only because the client or the JVM shuts down. */
     private boolean isLostByShutdown;
 
-    Hold(Cluster cluster, Sender sender, Runs runs, Request request, long timeoutMs, Users users) {
+    Hold(Cluster cluster, Sender sender, Runs runs, Request request, long timeoutMs, Users users, IdleSessions idle) {
         this.cluster = cluster;
         this.sender = sender;
         this.runs = runs;
         this.request = request;
         this.users = users;
-        release = new Release(this, timeoutMs);
+        release = new Release(this, timeoutMs, idle);
         holder = users.owner();
         runId = request.options().runId != null ? request.options().runId : "java-" + UUID.randomUUID();
     }
@@ -95,6 +97,14 @@ final class Hold {
         return session;
     }
 
+    long formerSeq() {
+        return formerSeq;
+    }
+
+    long seq(Command command) {
+        return formerSeq + command.ordinal() + 1;
+    }
+
     Thread holder() {
         return holder;
     }
@@ -116,7 +126,7 @@ final class Hold {
         return loss.future();
     }
 
-    /** Completes when the session is closed, or left to expire. */
+    /** Completes when the session is closed, idle, or left to expire. */
     CompletableFuture<Void> ended() {
         return ended;
     }
@@ -133,9 +143,26 @@ final class Hold {
 
     void open(Json settings, Deadline deadline) throws InterruptedException {
         cluster.ticker().after(REVIEW_MS, this::review);
-        session = Session.open(cluster, sender, settings, deadline, cancellation,
-                () -> cluster.threads().execute(() -> lose(Session.GONE)));
+        session = Session.open(cluster, sender, settings, deadline, cancellation, this::noteSessionLoss);
         runs.claim(this, request.names());
+    }
+
+    /** Is {@link #open} with a session from {@link IdleSessions#take}. */
+    void reuse(Session idle) {
+        formerSeq = idle.usedSeq();
+        session = idle;
+        idle.attach(this::noteSessionLoss);
+        cluster.ticker().after(REVIEW_MS, this::review);
+        runs.claim(this, request.names());
+    }
+
+    /** Lets a clean release leave the session open for the next lock. Call it before the program gets the lock. */
+    void allowReuse() {
+        release.allowReuse();
+    }
+
+    private void noteSessionLoss() {
+        cluster.threads().execute(() -> lose(Session.GONE));
     }
 
     /** Resumes a release, or the report of a loss, that has run out of memory. */
@@ -174,7 +201,7 @@ final class Hold {
             check();
             grants = granted;
             phase = Phase.HELD;
-            cluster.watcher().add(session);
+            cluster.watcher().add(this);
         }
     }
 
@@ -297,7 +324,7 @@ final class Hold {
             if (isFirst) {
                 try {
                     decideOutcome(reported, error);
-                    release.noteProgress();
+                    release.begin();
                 } finally {
                     phase = Phase.RELEASE_PENDING; // with a full heap, review does the rest
                 }
@@ -344,7 +371,7 @@ final class Hold {
             phase = Phase.DONE;
             return;
         }
-        cluster.watcher().remove(session);
+        cluster.watcher().remove(this);
         cluster.threads().execute(this::finish);
         phase = Phase.RELEASING;
     }

@@ -40,8 +40,8 @@ public final class LockdClient implements AutoCloseable {
     private final Cluster cluster;
     private final Sender sender = Sender.ofNewClient();
     private final Runs runs = new Runs();
-    private final Json newSession;
-    private final Json newLeaderSession;
+    private final SessionKind forLocks;
+    private final SessionKind forLeaders;
     private final long timeoutMs;
     private final long closeTimeoutMs;
     /** The locks from their request to the end of their release. */
@@ -57,14 +57,17 @@ public final class LockdClient implements AutoCloseable {
     /** When each call of close stops waiting for holders, by Clock.now. The first call sets it. */
     private long closeWaitEnd;
 
+    /** The settings of new sessions, and the idle sessions that have them. */
+    private record SessionKind(Json settings, IdleSessions idle) { }
+
     private LockdClient(Builder from) {
         Settings settings = Settings.read(from.addresses, from.credentials, from.environment);
         boolean followsGivenCredentials = !from.credentials.isEmpty() && !settings.hasOwnAddresses();
         isFromEnvironment = from.addresses.isEmpty() && !followsGivenCredentials;
         shared = Clusters.join(settings);
         cluster = shared.cluster;
-        newSession = from.sessionSettings(DEFAULT_TTL_MS);
-        newLeaderSession = from.sessionSettings(DEFAULT_LEADER_TTL_MS);
+        forLocks = new SessionKind(from.sessionSettings(DEFAULT_TTL_MS), new IdleSessions(cluster, sender));
+        forLeaders = new SessionKind(from.sessionSettings(DEFAULT_LEADER_TTL_MS), new IdleSessions(cluster, sender));
         timeoutMs = from.timeoutMs;
         closeTimeoutMs = from.closeTimeoutMs;
     }
@@ -274,25 +277,26 @@ public final class LockdClient implements AutoCloseable {
         closing.cancel(LockdClient::closed);
         var drain = new Drain(List.copyOf(holds));
         drain.run(waitMs);
+        IdleSessions.closeAll(List.of(forLocks.idle, forLeaders.idle));
         if (!wasClosed) { // the locks of running work still need the cluster
             drain.continueInBackground(cluster.ticker()).thenRun(() -> Clusters.leave(shared));
         }
     }
 
     Hold acquireForLeader(Request request) throws InterruptedException {
-        return acquire(request, new Users(null), newLeaderSession);
+        return acquire(request, new Users(null), forLeaders);
     }
 
     private Hold acquire(Request request, Users users) throws InterruptedException {
-        return acquire(request, users, newSession);
+        return acquire(request, users, forLocks);
     }
 
-    private Hold acquire(Request request, Users users, Json sessionSettings) throws InterruptedException {
+    private Hold acquire(Request request, Users users, SessionKind kind) throws InterruptedException {
         warnOfTestNode();
         try {
             boolean mayReserve = acquiring.incrementAndGet() <= MAX_RESERVING; // many reservations would collide
-            var acquisition = new Acquisition(request, timeoutMs, closing, openings);
-            return acquisition.run(() -> add(request, users), sessionSettings, mayReserve);
+            var acquisition = new Acquisition(request, timeoutMs, closing, openings, kind.idle);
+            return acquisition.run(() -> add(request, users, kind.idle), kind.settings, mayReserve);
         } finally {
             acquiring.decrementAndGet();
         }
@@ -310,8 +314,8 @@ public final class LockdClient implements AutoCloseable {
         }
     }
 
-    private Hold add(Request request, Users users) {
-        var hold = new Hold(cluster, sender, runs, request, timeoutMs, users);
+    private Hold add(Request request, Users users, IdleSessions idle) {
+        var hold = new Hold(cluster, sender, runs, request, timeoutMs, users, idle);
         synchronized (holds) {
             if (isClosed) {
                 throw closed();

@@ -16,11 +16,11 @@ final class Recall {
     static boolean run(Hold hold) {
         var recalling = hold.cluster().threads().start(() -> {
             // Its "acked" makes the cluster refuse late copies of the acquire, which would outdate the read.
-            release(hold, Json.of("seq", Release.SEQ + 1, "token", NO_TOKEN));
+            release(hold, Json.of("seq", hold.seq(Command.FENCE), "token", NO_TOKEN));
             Call query = Call.query("/v1/runs?limit=1&run_id=" + Holders.escape(hold.runId()), new Deadline(RECALL_MS));
             // Another call of the run may have moved the request to its own session, and still wants it.
             if (waitsIn(hold.call(query), hold.session())) {
-                release(hold, Json.of("seq", Release.SEQ + 2, "withdraw", true));
+                release(hold, Json.of("seq", hold.seq(Command.WITHDRAW), "withdraw", true));
             }
             return true;
         });
@@ -37,7 +37,7 @@ final class Recall {
     private static void release(Hold hold, Json fields) throws InterruptedException {
         Request request = hold.request();
         Json body = fields.with(request.nameField(), request.names().get(0), "run_id", hold.runId(),
-                "session", hold.session().id(), "acked", Release.SEQ);
+                "session", hold.session().id(), "acked", hold.seq(Command.RELEASE));
         try {
             hold.call(Call.command(request.path("release"), body, new Deadline(RECALL_MS)));
         } catch (RefusedException e) {

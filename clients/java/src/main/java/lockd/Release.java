@@ -6,21 +6,34 @@ import java.nio.charset.CodingErrorAction;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 
-/** Sends the outcome of a {@link Hold} to the cluster, and closes its session. */
+/** Sends the outcome of a {@link Hold} to the cluster, and closes its session or leaves that to the next lock. */
 final class Release {
-    /** The acquire has seq 1, and a try that follows it has 2. */
-    static final int SEQ = 3;
     private static final int MAX_FAILURE_BYTES = 256;
 
     private final Hold hold;
     private final long timeoutMs;
+    private final IdleSessions idle;
     private volatile long progressAt;
+    private volatile boolean mayReuse;
+    /** The session may belong to another lock by now. */
+    private boolean isHandedOn;
     /** How many copies of the release the cluster may have applied. One thread at a time sends them. */
     private int copies;
 
-    Release(Hold hold, long timeoutMs) {
+    Release(Hold hold, long timeoutMs, IdleSessions idle) {
         this.hold = hold;
         this.timeoutMs = timeoutMs;
+        this.idle = idle;
+    }
+
+    void allowReuse() {
+        mayReuse = true;
+    }
+
+    /** Call it once, when the outcome is decided. All copies of the release must have the same body. */
+    void begin() {
+        mayReuse &= !hold.isLost();
+        noteProgress();
     }
 
     /** Returns when the release began, or a node last worked on it, by Clock.now. */
@@ -28,12 +41,15 @@ final class Release {
         return progressAt;
     }
 
-    void noteProgress() {
+    private void noteProgress() {
         progressAt = Clock.now();
     }
 
-    /** Returns when the session is closed, or left to expire. Call it again if it runs out of memory. */
+    /** Returns when the session is closed, idle, or left to expire. Call it again if it runs out of memory. */
     void run(Outcome outcome, String failure) {
+        if (isHandedOn) {
+            return;
+        }
         try {
             giveBack(outcome, failure);
         } catch (RefusedException e) {
@@ -46,17 +62,18 @@ final class Release {
     }
 
     private void giveBack(Outcome outcome, String failure) throws InterruptedException {
-        boolean isSessionGone = false;
+        boolean needsClose = true;
         try {
             if (outcome != Outcome.NEVER_DELIVERED) {
-                isSessionGone = sendRelease(body(outcome, failure));
+                needsClose = sendRelease(body(outcome, failure));
             }
         } finally {
-            hold.session().stopRenewing();
+            if (!isHandedOn) {
+                hold.session().stopRenewing();
+            }
         }
-        if (!isSessionGone) {
-            send(new Call(Call.Kind.COMMAND, "DELETE", "/v1/sessions/" + hold.session().id(), null,
-                    new Deadline(Deadline.MAX_STALL_MS)));
+        if (needsClose) {
+            send(hold.session().closing(new Deadline(Deadline.MAX_STALL_MS)));
         }
     }
 
@@ -65,17 +82,24 @@ final class Release {
         List<Json> gives = hold.grants().stream()
                 .map(grant -> Json.of(field, grant.text(field), "token", grant.number("token"))).toList();
         Json names = gives.size() == 1 ? gives.get(0) : Json.of("refs", gives);
-        return names.with("run_id", hold.runId(), "session", hold.session().id(), "seq", SEQ, "close", true,
-                "failure", failure == null ? null : oneLine(failure), "unfinished", outcome == Outcome.CANCELLED);
+        return names.with("run_id", hold.runId(), "session", hold.session().id(), "seq", hold.seq(Command.RELEASE),
+                "close", !mayReuse, "failure", failure == null ? null : oneLine(failure),
+                "unfinished", outcome == Outcome.CANCELLED);
     }
 
-    /** Reports whether the session is gone, too. */
+    /** Reports whether the session must still be closed. */
     private boolean sendRelease(Json body) throws InterruptedException {
         Call call = Call.command(hold.request().path("release"), body, new Deadline(timeoutMs));
         call.onSend = () -> copies++;
         try {
             send(call);
-            return true;
+            idle.noteRelease();
+            if (mayReuse) {
+                hold.session().detach(hold.seq(Command.WITHDRAW));
+                idle.put(hold.session());
+                isHandedOn = true;
+            }
+            return false;
         } catch (RefusedException e) {
             copies--;
             boolean isSessionGone = RefusedException.is(e, "session_not_found");
@@ -86,13 +110,13 @@ final class Release {
                 Log.warn("the cluster has refused the release of " + hold.names()
                         + ", so its outcome is not recorded: " + e.getMessage());
             }
-            return isSessionGone;
+            return !isSessionGone;
         }
     }
 
     /** Reports whether an earlier copy explains why the session is gone. After the lease, it may have expired. */
     private boolean isClosedByCopy() {
-        return copies > 0 && hold.session().expiry() == null;
+        return !mayReuse && copies > 0 && hold.session().expiry() == null;
     }
 
     private void send(Call call) throws InterruptedException {

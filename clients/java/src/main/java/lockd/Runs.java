@@ -21,7 +21,7 @@ final class Runs {
     /** The holds that have had a rival at some time. */
     private final Set<Hold> contested = new HashSet<>();
 
-    /** Sets the names that a hold has or asks for. It keeps them until {@link #remove}, when its session is closed. */
+    /** Sets the names that a hold has or asks for. It keeps them until {@link #remove}, after its release. */
     synchronized void claim(Hold hold, List<String> names) {
         dropClaims(hold);
         claims.put(hold, names.stream().map(name -> claimOf(hold, name)).toList());

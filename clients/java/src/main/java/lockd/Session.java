@@ -12,7 +12,9 @@ final class Session {
 
     private final String id;
     private final long ttlMs;
-    private final Runnable onLoss;
+    private volatile Runnable onLoss;
+    /** The commands of its former locks have numbers up to this one. */
+    private volatile long usedSeq;
     private volatile Json toOpen;
     private volatile boolean isRenewed = true;
     private volatile boolean isLossReported;
@@ -63,6 +65,31 @@ final class Session {
 
     String id() {
         return id;
+    }
+
+    /** Returns the call that ends the session with its holds, its waiting request and any late copy of that. */
+    Call closing(Deadline deadline) {
+        return new Call(Call.Kind.COMMAND, "DELETE", "/v1/sessions/" + id, null, deadline);
+    }
+
+    long usedSeq() {
+        return usedSeq;
+    }
+
+    /** Detaches the session from a lock whose commands had numbers up to {@code lastSeq}. */
+    void detach(long lastSeq) {
+        usedSeq = lastSeq;
+        onLoss = () -> { };
+    }
+
+    /** Gives a detached session to the next lock. A loss in between shows in {@link #isLost}. */
+    void attach(Runnable onNextLoss) {
+        onLoss = onNextLoss;
+    }
+
+    /** Reports whether nothing is lost and no keepalive is late, so that a new lock gets the usual lease. */
+    boolean isFresh() {
+        return isRenewed && !isLost() && Clock.now() < lease.get().renewedAt + Keeper.paceMs(ttlMs) / 2;
     }
 
     /** Returns what an acquire sends to open the session, or null once that is known to be open. */

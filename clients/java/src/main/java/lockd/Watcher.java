@@ -14,27 +14,28 @@ final class Watcher {
     private static final long TICK_MS = 100;
 
     private final Cluster cluster;
-    private final Map<String, Session> sessions = new ConcurrentHashMap<>();
+    /** By the id of their session. */
+    private final Map<String, Hold> holds = new ConcurrentHashMap<>();
     private final Loop loop;
     private long pauseMs = TICK_MS;
 
     Watcher(Cluster cluster) {
         this.cluster = cluster;
-        loop = new Loop(cluster.threads(), "watcher", () -> !sessions.isEmpty(), this::connect);
+        loop = new Loop(cluster.threads(), "watcher", () -> !holds.isEmpty(), this::connect);
     }
 
-    void add(Session session) {
-        sessions.put(session.id(), session);
+    void add(Hold hold) {
+        holds.put(hold.session().id(), hold);
         loop.wake();
     }
 
-    void remove(Session session) {
-        sessions.remove(session.id());
+    void remove(Hold hold) {
+        holds.remove(hold.session().id(), hold);
     }
 
     private void connect() throws InterruptedException {
         Thread.sleep(pauseMs);
-        if (sessions.isEmpty()) {
+        if (holds.isEmpty()) {
             pauseMs = TICK_MS;
             return;
         }
@@ -46,17 +47,21 @@ final class Watcher {
         } catch (IOException | RuntimeException | InternalError e) {
             // No lease depends on the stream.
         }
-        boolean hasWorked = Clock.now() - began > 1000 || sessions.isEmpty();
+        boolean hasWorked = Clock.now() - began > 1000 || holds.isEmpty();
         pauseMs = hasWorked ? TICK_MS : Math.min(2 * pauseMs, Attempt.ATTEMPT_MS);
     }
 
-    /** The node watches the sessions that were kept alive over the stream. */
+    /**
+     * The node watches the sessions that were kept alive over the stream. Each lock of a session needs that keepalive,
+     * because its response reveals a loss that was reported before the grant had arrived.
+     */
     private void watch(Stream stream, BooleanSupplier isCurrent) throws InterruptedException {
-        Set<String> watched = Set.of();
-        while (!stream.isClosed() && !sessions.isEmpty() && isCurrent.getAsBoolean()) {
-            Set<String> known = watched;
-            watched = Set.copyOf(sessions.keySet());
-            List<String> added = watched.stream().filter(id -> !known.contains(id)).toList();
+        Set<Hold> watched = Set.of();
+        while (!stream.isClosed() && !holds.isEmpty() && isCurrent.getAsBoolean()) {
+            Set<Hold> known = watched;
+            watched = Set.copyOf(holds.values());
+            List<String> added =
+                    watched.stream().filter(hold -> !known.contains(hold)).map(hold -> hold.session().id()).toList();
             for (List<String> ids : Keeper.batches(added)) {
                 var answer = new CompletableFuture<Json>();
                 answer.thenAccept(this::note).exceptionally(error -> {
@@ -75,9 +80,9 @@ final class Watcher {
     }
 
     private void lose(String id) {
-        Session session = sessions.get(id);
-        if (session != null) {
-            session.reportLoss();
+        Hold hold = holds.get(id);
+        if (hold != null) {
+            hold.session().reportLoss();
         }
     }
 }
