@@ -25,7 +25,9 @@ final class Attempt {
     }
 
     private final Cluster cluster;
-    private final Node node;
+    final Node node;
+    /** A time by Clock.now just before the request was sent. */
+    final long began = Clock.now();
     private final Call call;
     private final Long pollMs;
     private final long answerDue;
@@ -33,6 +35,9 @@ final class Attempt {
     private final long sentAt = System.nanoTime();
     /** The client is new, and has other nodes to try. */
     boolean skipsNodeThatIsOff;
+    private CompletableFuture<Json> answer;
+    /** When the request was sent, by Clock.awake. */
+    private long waitingSince;
     private long end;
     private Health former = Health.SERVES;
     private volatile boolean othersServe;
@@ -48,14 +53,36 @@ final class Attempt {
         end = Clock.awake() + timeoutMs;
     }
 
+    /**
+     * Sends a command, and waits until it has a response or its node is due for a probe. It reports whether the command
+     * has succeeded, and then {@link #run} does not block. An interrupt stays pending.
+     */
+    boolean sendAndWaitBriefly() {
+        send();
+        return Threads.awaitUninterruptibly(answer, PROBE_EVERY_MS) && !answer.isCompletedExceptionally();
+    }
+
+    private void send() {
+        answer = cluster.transport().send(node, call, pollMs);
+        waitingSince = Clock.awake();
+    }
+
     /** Returns the body of the answer. It throws RefusedException if that is a problem. */
     Json run() throws IOException, InterruptedException {
-        CompletableFuture<Json> answer = cluster.transport().send(node, call, pollMs);
+        long waitedMs = 0;
+        if (answer == null) {
+            send();
+        } else if (answer.isDone() && !answer.isCompletedExceptionally()) {
+            return answer.join();
+        } else {
+            waitedMs = Clock.awake() - waitingSince;
+        }
         try {
             if (skipsNodeThatIsOff) {
-                checkNodeIsOn(answer);
+                checkNodeIsOn();
             }
-            while (!await(answer, call.kind == Call.Kind.COMMAND ? PROBE_EVERY_MS : Clock.FOREVER)) {
+            while (!await(answer, call.kind == Call.Kind.COMMAND ? PROBE_EVERY_MS - waitedMs : Clock.FOREVER)) {
+                waitedMs = 0;
                 CompletableFuture<Health> probe = cluster.probe(node);
                 await(CompletableFuture.anyOf(answer, probe), Clock.FOREVER);
                 if (!answer.isDone()) {
@@ -77,7 +104,7 @@ final class Attempt {
         }
     }
 
-    private void checkNodeIsOn(CompletableFuture<Json> answer) throws IOException, InterruptedException {
+    private void checkNodeIsOn() throws IOException, InterruptedException {
         if (await(answer, CHECK_AFTER_MS)) {
             return;
         }

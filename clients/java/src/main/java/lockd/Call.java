@@ -33,6 +33,8 @@ final class Call {
     Runnable onProgress = () -> { };
     /** Runs before each attempt. */
     Runnable onSend = () -> { };
+    /** The first attempt, if {@link Cluster#tryBriefly} has sent it. */
+    Attempt sent;
 
     Call(Kind kind, String method, String path, Json body, Deadline deadline) {
         this.kind = kind;

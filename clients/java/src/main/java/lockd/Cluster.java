@@ -98,13 +98,22 @@ final class Cluster {
         return watcher;
     }
 
+    /**
+     * Sends a command, and reports whether it succeeds before its node is due for a probe. Either way, {@link #call}
+     * must follow, in any thread. After a success, that neither blocks nor notices an interrupt.
+     */
+    boolean tryBriefly(Call command) {
+        command.sent = newAttempt(command, true, Set.of(), 1);
+        return command.sent.sendAndWaitBriefly();
+    }
+
     /** Sends the same request to one node after the other. It throws RefusedException or UnavailableException. */
     Answer call(Call call) throws InterruptedException {
         boolean mayUseLeader = call.kind == Call.Kind.COMMAND || call.kind == Call.Kind.QUERY;
         if (!mayUseLeader || call.isPoll) {
             return retry(call, mayUseLeader);
         }
-        long began = Clock.now();
+        long began = call.sent != null ? call.sent.began : Clock.now();
         traffic.count();
         try {
             Answer answer = retry(call, true);
@@ -120,21 +129,17 @@ final class Cluster {
         var failures = new LinkedHashMap<Node, Exception>();
         var tried = new HashSet<Node>();
         for (int attempts = 1;; attempts++) {
-            call.cancellation.check();
-            if (threads.isStopped()) {
-                throw LockdClient.closed();
+            Attempt attempt = attempts == 1 ? call.sent : null;
+            if (attempt == null) {
+                call.cancellation.check();
+                if (threads.isStopped()) {
+                    throw LockdClient.closed();
+                }
+                attempt = newAttempt(call, mayUseLeader, tried, attempts);
             }
-            Node node = nodes.pick(tried, mayUseLeader && traffic.isBusy());
+            Node node = attempt.node;
             int count = nodes.all().size();
-            long sent = Clock.now();
-            Long pollMs = null;
-            if (call.pollUntil != null) { // after a failure, a prompt "queued" shows that the outage is over
-                pollMs = attempts > 1 ? 0 : Math.max(Math.min(call.pollUntil - sent, POLL_MS), 0);
-            }
-            call.onSend.run();
             try {
-                var attempt = new Attempt(this, node, call, pollMs, call.attemptMs * (attempts > count ? 2 : 1));
-                attempt.skipsNodeThatIsOff = attempts < count && !nodes.hasServed();
                 Json body = attempt.run();
                 call.deadline.noteAnswer();
                 nodes.noteAnswer();
@@ -143,7 +148,7 @@ final class Cluster {
                 if (call.kind != Call.Kind.KEEPALIVE) {
                     prepareProbes(node);
                 }
-                return new Answer(body, sent);
+                return new Answer(body, attempt.began);
             } catch (Attempt.OutdatedException e) {
                 continue;
             } catch (IOException | RefusedException e) {
@@ -177,6 +182,20 @@ final class Cluster {
                 call.cancellation.sleep(Math.min(pauseMs, call.deadline.cutOff() - Clock.awake()));
             }
         }
+    }
+
+    /** {@code number} is 1 for the first attempt of the call. */
+    private Attempt newAttempt(Call call, boolean mayUseLeader, Set<Node> tried, int number) {
+        Node node = nodes.pick(tried, mayUseLeader && traffic.isBusy());
+        int count = nodes.all().size();
+        Long pollMs = null;
+        if (call.pollUntil != null) { // after a failure, a prompt "queued" shows that the outage is over
+            pollMs = number > 1 ? 0 : Math.max(Math.min(call.pollUntil - Clock.now(), POLL_MS), 0);
+        }
+        call.onSend.run();
+        var attempt = new Attempt(this, node, call, pollMs, call.attemptMs * (number > count ? 2 : 1));
+        attempt.skipsNodeThatIsOff = number < count && !nodes.hasServed();
+        return attempt;
     }
 
     private boolean isFinal(RefusedException refusal, Map<Node, Exception> failures) {

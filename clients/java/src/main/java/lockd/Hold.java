@@ -16,7 +16,7 @@ final class Hold {
     private static final long REVIEW_MS = 500;
     private static final String NO_CLAIM = "released without a claim of success";
 
-    /** The phases in their order. A hold only moves back if its release runs out of memory. */
+    /** The phases in their order. A hold only moves back if another thread must continue its release. */
     private enum Phase {
         WAITING,
         /** The grant has arrived. The other locks of the run learn of it before the program does. */
@@ -74,6 +74,10 @@ final class Hold {
 
     Cluster cluster() {
         return cluster;
+    }
+
+    Sender sender() {
+        return sender;
     }
 
     Runs runs() {
@@ -292,7 +296,7 @@ final class Hold {
 
     /** Gives the lock back, and throws if it was lost. That exception replaces an interrupt that is still pending. */
     void release(Outcome reported, String error) {
-        boolean isFirst = end(reported, error);
+        boolean isFirst = end(reported, error, true);
         awaitEnd();
         synchronized (this) {
             loss.clearInterrupt();
@@ -308,17 +312,18 @@ final class Hold {
 
     /** Begins to give back a lock that the program has not released. */
     void endUnclaimed() {
-        end(Outcome.UNCLAIMED, null);
+        end(Outcome.UNCLAIMED, null, false);
     }
 
     /** Begins to give back a request, or a grant that the program never got. */
     void endUndelivered() {
-        end(Outcome.NEVER_DELIVERED, null);
+        end(Outcome.NEVER_DELIVERED, null, false);
     }
 
     /** Begins to give everything back, and reports whether this call has decided the outcome. */
-    private boolean end(Outcome reported, String error) {
+    private boolean end(Outcome reported, String error, boolean mayWait) {
         boolean isFirst;
+        boolean sendsHere;
         synchronized (this) {
             isFirst = !isEnding();
             if (isFirst) {
@@ -329,7 +334,15 @@ final class Hold {
                     phase = Phase.RELEASE_PENDING; // with a full heap, review does the rest
                 }
             }
-            startRelease();
+            sendsHere = mayWait && isFirst && release.isInSeries() && outcome != Outcome.NEVER_DELIVERED;
+            if (sendsHere) {
+                phase = Phase.RELEASING;
+            } else {
+                startRelease();
+            }
+        }
+        if (sendsHere) {
+            releaseHere();
         }
         if (isFirst && outcome == Outcome.FAILURE && reported != Outcome.FAILURE) {
             Log.warn("no success is recorded for " + names() + ": it was " + NO_CLAIM + ", which counts as a failure; "
@@ -374,6 +387,24 @@ final class Hold {
         cluster.watcher().remove(this);
         cluster.threads().execute(this::finish);
         phase = Phase.RELEASING;
+    }
+
+    /** Saves two switches between threads. A release that is late or fails continues in the background. */
+    private void releaseHere() {
+        boolean isConfirmed = false;
+        try {
+            cluster.watcher().remove(this);
+            isConfirmed = release.tryBriefly(outcome, failure);
+        } finally {
+            if (isConfirmed) {
+                finish();
+            } else {
+                synchronized (this) {
+                    phase = Phase.RELEASE_PENDING;
+                    startRelease();
+                }
+            }
+        }
     }
 
     private void finish() {

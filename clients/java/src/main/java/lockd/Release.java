@@ -19,6 +19,8 @@ final class Release {
     private boolean isHandedOn;
     /** How many copies of the release the cluster may have applied. One thread at a time sends them. */
     private int copies;
+    /** The release that {@link #tryBriefly} has sent, until {@link #run} continues it. */
+    private Call begun;
 
     Release(Hold hold, long timeoutMs, IdleSessions idle) {
         this.hold = hold;
@@ -45,6 +47,17 @@ final class Release {
         progressAt = Clock.now();
     }
 
+    /** Reports whether the lock is part of a series, whose speed is worth a {@link #tryBriefly}. */
+    boolean isInSeries() {
+        return mayReuse;
+    }
+
+    /** Is {@link Cluster#tryBriefly} for the release. {@link #run} must follow. */
+    boolean tryBriefly(Outcome outcome, String failure) {
+        begun = newCall(outcome, failure);
+        return hold.cluster().tryBriefly(begun.from(hold.sender()));
+    }
+
     /** Returns when the session is closed, idle, or left to expire. Call it again if it runs out of memory. */
     void run(Outcome outcome, String failure) {
         if (isHandedOn) {
@@ -65,7 +78,9 @@ final class Release {
         boolean needsClose = true;
         try {
             if (outcome != Outcome.NEVER_DELIVERED) {
-                needsClose = sendRelease(body(outcome, failure));
+                Call call = begun != null ? begun : newCall(outcome, failure);
+                begun = null;
+                needsClose = sendRelease(call);
             }
         } finally {
             if (!isHandedOn) {
@@ -87,10 +102,14 @@ final class Release {
                 "unfinished", outcome == Outcome.CANCELLED);
     }
 
-    /** Reports whether the session must still be closed. */
-    private boolean sendRelease(Json body) throws InterruptedException {
-        Call call = Call.command(hold.request().path("release"), body, new Deadline(timeoutMs));
+    private Call newCall(Outcome outcome, String failure) {
+        Call call = Call.command(hold.request().path("release"), body(outcome, failure), new Deadline(timeoutMs));
         call.onSend = () -> copies++;
+        return call;
+    }
+
+    /** Reports whether the session must still be closed. */
+    private boolean sendRelease(Call call) throws InterruptedException {
         try {
             send(call);
             idle.noteRelease();
@@ -124,7 +143,9 @@ final class Release {
         if (!hold.grants().isEmpty() || hold.isLost()) {
             call.onProgress = this::noteProgress;
         }
-        call.onProgress.run();
+        if (call.sent == null) {
+            call.onProgress.run();
+        }
         hold.call(call);
     }
 
