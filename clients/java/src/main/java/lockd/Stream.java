@@ -9,10 +9,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
-import java.util.function.Function;
 
 /** A WebSocket to one node (docs/STREAM.md). It carries many requests at once, and reports losses. */
 final class Stream implements WebSocket.Listener, AutoCloseable {
@@ -38,6 +38,8 @@ final class Stream implements WebSocket.Listener, AutoCloseable {
     private CompletableFuture<WebSocket> written;
     private volatile long heardAt;
     private volatile boolean closesWhenIdle;
+    /** No other request was pending when the last one was sent. */
+    private volatile boolean wasAlone;
     private long lastIdAtTick;
 
     private record Pending(CompletableFuture<Json> answer, long pollMs) { }
@@ -65,11 +67,15 @@ final class Stream implements WebSocket.Listener, AutoCloseable {
         if (isClosed()) {
             fail(answer);
         } else if (!answer.isDone()) {
-            write(Json.of("id", id, "method", call.method, "path", call.path, "body", call.body));
+            // A lone caller saves a switch between threads. With several, that delay lets their requests gather.
+            boolean isAlone = pending.size() == 1;
+            Executor writer = isAlone && wasAlone ? Runnable::run : threads;
+            wasAlone = isAlone;
+            write(Json.of("id", id, "method", call.method, "path", call.path, "body", call.body), writer);
         }
         answer.whenComplete((body, error) -> {
             if (pending.remove(id) != null && call.pollUntil != null) {
-                write(Json.of("id", id, "cancel", true));
+                write(Json.of("id", id, "cancel", true), threads);
             }
         });
     }
@@ -101,21 +107,17 @@ final class Stream implements WebSocket.Listener, AutoCloseable {
             fail(closed);
         } else if (!isClosed()) {
             lastIdAtTick = lastId.incrementAndGet();
-            write(Json.of("id", lastIdAtTick, "method", "GET", "path", PROBE_PATH));
+            write(Json.of("id", lastIdAtTick, "method", "GET", "path", PROBE_PATH), threads);
             ticker.after(PROBE_EVERY_MS, this::tick);
         }
     }
 
-    private void write(Json request) {
+    private void write(Json request, Executor writer) {
         outbox.add(request.toString());
-        scheduleFlush();
-    }
-
-    private void scheduleFlush() {
         boolean wasScheduled = isFlushScheduled.getAndSet(true);
         try {
             if (!wasScheduled) {
-                write(this::flush);
+                scheduleFlush(writer);
             }
         } catch (OutOfMemoryError e) {
             isFlushScheduled.set(false);
@@ -133,14 +135,13 @@ final class Stream implements WebSocket.Listener, AutoCloseable {
         while (!outbox.isEmpty() && batch.length() < FULL_MESSAGE_LENGTH) {
             batch.add(outbox.remove());
         }
-        if (!outbox.isEmpty()) {
-            scheduleFlush();
-        }
-        return socket.sendText(batch.toString(), true);
+        boolean isFull = batch.length() >= FULL_MESSAGE_LENGTH;
+        CompletableFuture<WebSocket> sent = socket.sendText(batch.toString(), true);
+        return isFull ? sent.thenComposeAsync(this::flush, threads) : sent;
     }
 
-    private synchronized void write(Function<WebSocket, CompletableFuture<WebSocket>> send) {
-        written = written.thenComposeAsync(send, threads);
+    private synchronized void scheduleFlush(Executor writer) {
+        written = written.thenComposeAsync(this::flush, writer);
         written.exceptionally(error -> {
             fail(closed);
             return null;
