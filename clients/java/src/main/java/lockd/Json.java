@@ -9,6 +9,7 @@ import java.util.Map;
 /** An immutable JSON object. A field that is absent or of another type reads as empty, 0 or false. */
 record Json(Map<String, Object> fields) {
     static final Json EMPTY = new Json(Map.of());
+    private static final int USUAL_LENGTH = 256;
 
     static Json of(Object... pairs) {
         return EMPTY.with(pairs);
@@ -76,6 +77,8 @@ record Json(Map<String, Object> fields) {
     private static void write(Object value, StringBuilder out) {
         if (value instanceof String text) {
             quote(text, out);
+        } else if (value instanceof Json object) {
+            object.writeTo(out);
         } else if (value instanceof List<?> array) {
             out.append('[');
             for (int i = 0; i < array.size(); i++) {
@@ -90,27 +93,36 @@ record Json(Map<String, Object> fields) {
 
     private static void quote(String text, StringBuilder quoted) {
         quoted.append('"');
-        for (char c : text.toCharArray()) {
-            if (c < ' ') {
-                quoted.append("\\u").append(HexFormat.of().toHexDigits(c));
-            } else if (c == '"' || c == '\\') {
-                quoted.append('\\').append(c);
-            } else {
-                quoted.append(c);
+        int copied = 0;
+        for (int i = 0; i < text.length(); i++) {
+            char c = text.charAt(i);
+            if (needsEscape(c)) {
+                quoted.append(text, copied, i).append('\\').append(c < ' ' ? "u" + HexFormat.of().toHexDigits(c) : c);
+                copied = i + 1;
             }
         }
-        quoted.append('"');
+        quoted.append(text.substring(copied)).append('"'); // a whole String is copied in bulk, and a range is not
+    }
+
+    static boolean needsEscape(char c) {
+        return c < ' ' || c == '"' || c == '\\';
     }
 
     @Override
     public String toString() {
-        var out = new StringBuilder("{");
+        var out = new StringBuilder(USUAL_LENGTH);
+        writeTo(out);
+        return out.toString();
+    }
+
+    private void writeTo(StringBuilder out) {
+        int start = out.append('{').length();
         for (var field : fields.entrySet()) {
-            out.append(out.length() == 1 ? "" : ",");
+            out.append(out.length() == start ? "" : ",");
             quote(field.getKey(), out);
             out.append(':');
             write(field.getValue(), out);
         }
-        return out.append('}').toString();
+        out.append('}');
     }
 }

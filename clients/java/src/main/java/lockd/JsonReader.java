@@ -14,7 +14,7 @@ import java.util.regex.Pattern;
  */
 final class JsonReader {
     private static final int MAX_DEPTH = 32;
-    private static final Pattern LITERAL = Pattern.compile("true|false|null|-?(0|[1-9]\\d*)(\\.\\d+)?([eE][+-]?\\d+)?");
+    private static final Pattern NUMBER = Pattern.compile("-?(0|[1-9]\\d*)(\\.\\d+)?([eE][+-]?\\d+)?");
     private static final Pattern CODE_UNIT = Pattern.compile("\\p{XDigit}{4}");
 
     private final String text;
@@ -44,7 +44,10 @@ final class JsonReader {
             case '{' -> object(depth);
             case '[' -> array(depth);
             case '"' -> string();
-            default -> literal();
+            case 't' -> word("true", true);
+            case 'f' -> word("false", false);
+            case 'n' -> word("null", null);
+            default -> number();
         };
         skipSpace();
         return value;
@@ -81,15 +84,28 @@ final class JsonReader {
     }
 
     private String string() throws IOException {
-        var result = new StringBuilder();
         expect('"');
+        String plain = unescapedPart();
+        if (peek() == '"') {
+            position++;
+            return plain;
+        }
+        var result = new StringBuilder(plain);
         for (char c = next(); c != '"'; c = next()) {
-            if (c < ' ') {
+            if (c != '\\') {
                 throw malformed();
             }
-            result.append(c == '\\' ? escaped() : c);
+            result.append(escaped()).append(unescapedPart());
         }
         return result.toString();
+    }
+
+    private String unescapedPart() {
+        int start = position;
+        while (position < text.length() && !Json.needsEscape(text.charAt(position))) {
+            position++;
+        }
+        return text.substring(start, position);
     }
 
     private char escaped() throws IOException {
@@ -106,16 +122,16 @@ final class JsonReader {
         };
     }
 
-    private Object literal() throws IOException {
-        String word = match(LITERAL);
-        return switch (word) {
-            case "null" -> null;
-            case "true", "false" -> Boolean.valueOf(word);
-            default -> number(word);
-        };
+    private Boolean word(String word, Boolean value) throws IOException {
+        if (!text.startsWith(word, position)) {
+            throw malformed();
+        }
+        position += word.length();
+        return value;
     }
 
-    private static Number number(String word) {
+    private Number number() throws IOException {
+        String word = match(NUMBER);
         try {
             return Long.valueOf(word);
         } catch (NumberFormatException notAnInteger) {
@@ -141,9 +157,13 @@ final class JsonReader {
     }
 
     private void skipSpace() {
-        while (position < text.length() && " \t\r\n".indexOf(text.charAt(position)) >= 0) {
+        while (position < text.length() && isSpace(text.charAt(position))) {
             position++;
         }
+    }
+
+    private static boolean isSpace(char c) {
+        return c == ' ' || c == '\t' || c == '\r' || c == '\n';
     }
 
     private char next() throws IOException {
