@@ -35,3 +35,13 @@ func TestNodeFollowsTheDesign(t *testing.T) {
 		})
 	}
 }
+
+func TestNodeLimitsADialAfterACachedLookup(t *testing.T) {
+	x := nodeTrial(t, "")
+	off := real.StartProxy(t, hostOf(x.Leader()))
+	off.LosePackets(true)
+	x.env = append(x.env, "OFF_ADDR=http://"+strings.Replace(off.Addr(), "127.0.0.1", "localhost", 1))
+	if out := x.shell(filepath.Join(drivers, nodeProject), "timeout 40 node dial.mjs"); out != "ok\n" {
+		t.Error(out)
+	}
+}
