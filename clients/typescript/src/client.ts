@@ -9,6 +9,7 @@ import { Deadline } from "./deadline.js";
 import { isRefused, LockdError, LockLost, Refused, Unavailable } from "./errors.js";
 import { Hold } from "./hold.js";
 import { type Holder, readHolders } from "./holders.js";
+import { IdleSessions } from "./idle.js";
 import type { Json } from "./json.js";
 import { type NoGenerator, refuseGeneratorFunction, refuseUnfinishedWork } from "./lazy.js";
 import { Lock } from "./lock.js";
@@ -48,6 +49,7 @@ export class Client {
   readonly #sender = newSender();
   readonly #claims: ClaimTable = new Map();
   readonly #newSession: Json;
+  readonly #idle = new IdleSessions();
   readonly #timeoutMs?: number;
   /** The locks from their request to the end of their release. */
   readonly #locks = new Set<Hold>();
@@ -151,6 +153,7 @@ export class Client {
     const running = held.filter((lock) => lock.runningBlock).map((lock) => lock.names).join(", ");
     if (running) process.emitWarning(`lockd: the client is closed, but these locks are still held: ${running}`);
     await Promise.all([...this.#locks].filter((lock) => !lock.runningBlock).map((lock) => lock.end()));
+    await this.#idle.close();
     if (!hasSessions()) closeIdleConnections();
   }
 
@@ -191,11 +194,17 @@ export class Client {
     const cluster = this.#chooseCluster();
     const { waitMs = Infinity, reason, runId, latest, minHoldMs, first, keepOnFailureMs } = options;
     const [waitEnd, deadline] = [now() + waitMs, new Deadline(this.#timeoutMs, waitMs)];
-    // A reservation can fail, above all beside many others, and then the call must start again.
-    for (let reserve = (!latest && this.#calls.size <= MAX_RESERVING) || undefined; ; reserve = undefined) {
-      const session = await Session.open(cluster, this.#sender, { reserve, ...this.#newSession }, deadline, signal);
-      const run = runId || newRunId();
-      const lock = new Hold(session, this.#claims, run, names, this.#timeoutMs, (ended) => this.#locks.delete(ended));
+    const isInSeries = this.#idle.noteLock();
+    // A reserved or an idle session may be gone, and then the call must start again. With latest, it must not.
+    for (let mayFail = !latest; ; mayFail = false) {
+      signal.throwIfAborted();
+      const reused = mayFail ? this.#idle.take(cluster) : undefined;
+      const reserve = (mayFail && this.#calls.size <= MAX_RESERVING) || undefined; // many reservations would collide
+      const settings = { reserve, ...this.#newSession };
+      const session = reused ?? (await Session.open(cluster, this.#sender, settings, deadline, signal));
+      const onEnd = (ended: Hold) => this.#locks.delete(ended);
+      const lock = new Hold(session, this.#idle, this.#claims, runId || newRunId(), names, this.#timeoutMs, onEnd);
+      lock.mayReuse = isInSeries && !latest;
       this.#locks.add(lock);
       const left = waitEnd - now();
       const asked = Math.min(left, MAX_WAIT_MS);
@@ -222,11 +231,11 @@ export class Client {
         const waitedMost = left > asked && problem.code === "occupied" && "waited_ms" in problem && !problem.withdrawn;
         if (hasNoSession) signal.throwIfAborted();
         if (latest || !(hasNoSession || waitedMost)) throw error; // with latest, it would supersede newer requests
-        if (now() >= waitEnd && !session.toOpen) {
+        if (now() >= waitEnd && !session.toOpen && !reused) {
           throw new Unavailable(`the request has lost its session: ${(error as Error).message}`, { cause: error });
         }
       }
-      if (!session.toOpen) await sleep(TICK_MS); // a failed reservation is no sign of trouble
+      if (!session.toOpen && !reused) await sleep(TICK_MS); // otherwise the failure is no sign of trouble
     }
   }
 }

@@ -1,15 +1,16 @@
-// Each lock has a session of its own. Closing it ends the hold, the waiting request and any late copy of it.
+// No two locks use a session at once. Closing it ends the hold, the waiting request and any late copy of it.
 import { Cancellation } from "./cancellation.js";
 import { inForeground, now } from "./clock.js";
 import type { Cluster } from "./cluster.js";
 import { Deadline } from "./deadline.js";
 import { LockdError, LockLost, Refused, Unavailable } from "./errors.js";
+import type { IdleSessions } from "./idle.js";
 import type { Json } from "./json.js";
 import { recall } from "./recall.js";
 import { failureText, sendRelease, typeOf } from "./release.js";
 import { addClaim, canonical, narrowClaim, removeClaim, settleAbandonment, settleGrant } from "./runs.js";
 import type { Claim, ClaimTable } from "./runs.js";
-import { closeSession, type Session } from "./session.js";
+import { closeSession, SEQ, type Session } from "./session.js";
 import { clearTimeout, setTimeout, sleep } from "./timers.js";
 import { watchLock } from "./watch.js";
 
@@ -58,10 +59,13 @@ export class Hold {
   previousFailure?: { run_id: string; failure: string };
   /** The signal in the options of the call. */
   callerSignal?: AbortSignal;
+  /** A clean release leaves the session open for the next lock. Set it before `acquire`, which may clear it. */
+  mayReuse = false;
 
   readonly #cluster: Cluster;
   /** It is renewed after a loss if one of several names is broken, and during the release. */
   readonly #session: Session;
+  readonly #idle: IdleSessions;
   readonly #timeoutMs?: number;
   /** It aborts with the loss, or without a reason when the release begins. */
   readonly #stopped = new Cancellation();
@@ -88,12 +92,13 @@ export class Hold {
 
   /** onEnd is called when the promise of `end` resolves. */
   constructor(
-    session: Session, table: ClaimTable, runId: string, names: Json, timeoutMs: number | undefined,
+    session: Session, idle: IdleSessions, table: ClaimTable, runId: string, names: Json, timeoutMs: number | undefined,
     onEnd: (hold: Hold) => void,
   ) {
     this.#cluster = session.cluster;
     this.runId = runId;
     this.#session = session;
+    this.#idle = idle;
     this.#timeoutMs = timeoutMs;
     this.#names = names;
     this.#path = "key" in names ? "/v1/keys" : "/v1/locks";
@@ -226,8 +231,9 @@ export class Hold {
     this.#stopped.onAbort((loss) => signal.abort(loss));
     this.#session.hasLease();
     signal.throwIfAborted();
-    const { id: session, toOpen: open, sender } = this.#session;
-    const body: Json = { run_id: this.runId, session, open, seq: 1, ...this.#names, ...fields };
+    const { id: session, toOpen: open, sender, usedSeq } = this.#session;
+    const numbers = { seq: usedSeq + SEQ.acquire, acked: usedSeq || undefined };
+    const body: Json = { run_id: this.runId, session, open, ...numbers, ...this.#names, ...fields };
     const pollUntil = fields.wait ? waitEnd + WAIT_SLACK_MS : undefined;
     const send = async (body: Json, pollUntil?: number, isPoll?: boolean) => {
       const options = { sender, signal, deadline, pollUntil, isPoll };
@@ -240,9 +246,10 @@ export class Hold {
         await sleep(20); // a node that shuts down answers at once
         isOverdue = now() >= waitEnd + WAIT_SLACK_MS;
         // A try gets the refusal that the cluster is late with, or a grant that has just been made.
-        if (isOverdue) answer = await send({ ...body, wait: undefined, latest: undefined, seq: 2 });
+        if (isOverdue) answer = await send({ ...body, wait: undefined, latest: undefined, seq: usedSeq + SEQ.try });
         else answer = await send(body, pollUntil, true);
       }
+      if (isOverdue) this.mayReuse = false; // the first request may still be queued
       this.#session.toOpen = undefined;
       if (body.any) narrowClaim(this.#claim, answer.locks.map(({ ref }: Json) => `ref ${ref}`));
       if (answer.session !== this.#session.id) this.lose();
@@ -352,30 +359,41 @@ export class Hold {
     }
   }
 
-  /** Releases the lock and closes its session. It never rejects. */
+  /** Releases the lock, and closes its session or leaves that to the next lock. It never rejects. */
   async #giveBack(outcome: Outcome, onProgress?: () => void): Promise<void> {
+    const keepsSession = this.mayReuse && !this.#loss;
+    let isHandedOn = false;
     try {
       if (outcome.kind !== "never delivered") {
         const options = { sender: this.#session.sender, onProgress, deadline: new Deadline(this.#timeoutMs) };
-        const body = this.#releaseBody(outcome);
+        const body = { ...this.#releaseBody(outcome), close: !keepsSession || undefined };
         const result = await inForeground(sendRelease(this.#cluster, this.#path + "/release", body, options));
         if (result.isLost) this.#noteLoss();
         if (result.refusal) {
           const refused = `the cluster has refused the release of ${this.names}`;
           process.emitWarning(`lockd: ${refused}, so its outcome is not recorded: ${result.refusal.message}`);
         }
-        if (result.isSessionGone) return;
+        const isClean = !result.isLost && !result.refusal;
+        if (isClean) this.#idle.noteRelease();
+        isHandedOn = isClean && keepsSession;
+        if (result.isSessionGone || isHandedOn) return;
         onProgress?.();
       }
       this.#session.stopRenewing();
-      await closeSession(this.#cluster, this.#session.sender, this.#session.id, onProgress);
+      await closeSession(this.#cluster, this.#session.sender, this.#session.id, { onProgress });
     } catch (error) {
       if (error instanceof Refused) return;
       const { message } = error as Error;
       process.emitWarning(`lockd: run ${this.runId} has not released its lock, which will expire: ${message}`);
     } finally {
-      this.#session.stopRenewing();
+      if (isHandedOn) this.#handOnSession();
+      else this.#session.stopRenewing();
     }
+  }
+
+  #handOnSession(): void {
+    this.#session.usedSeq += SEQ.withdraw;
+    this.#idle.put(this.#session);
   }
 
   #releaseBody({ kind, failure }: Outcome): Json {
@@ -383,7 +401,7 @@ export class Hold {
     return {
       run_id: this.runId,
       session: this.#session.id,
-      seq: 3,
+      seq: this.#session.usedSeq + SEQ.release,
       failure,
       unfinished: kind === "unfinished" ? true : undefined,
       ...(gives.length === 1 ? gives[0] : { refs: gives }),

@@ -18,17 +18,17 @@ export function failureText(text: string): string {
   return new TextDecoder().decode(bytes.subarray(0, written)) || "failed";
 }
 
-/** Sends a release that also closes its session. It rejects if no node serves. */
+/** Sends a release, which also closes its session if body has `close`. It rejects if no node serves. */
 export async function sendRelease(
   cluster: Cluster, path: string, body: Json, options: CallOptions,
 ): Promise<{ isLost: boolean; isSessionGone: boolean; refusal?: Refused }> {
   let mayHaveClosed = false;
   const onUnknownOutcome = (): void => {
-    mayHaveClosed = true;
+    mayHaveClosed = Boolean(body.close);
   };
   try {
-    await cluster.call("POST", path, { ...body, close: true }, { onUnknownOutcome, ...options });
-    return { isLost: false, isSessionGone: true };
+    await cluster.call("POST", path, body, { onUnknownOutcome, ...options });
+    return { isLost: false, isSessionGone: Boolean(body.close) };
   } catch (error) {
     if (!(error instanceof Refused)) throw error;
     // The stored response to an earlier attempt is gone with the session that it has closed (rule 8).

@@ -5,7 +5,7 @@ import { waitAtMost } from "./clock.js";
 /** How long a cluster may take to say whether a hold is intact. A cancelled call waits less. */
 const [CONFIRM_MS, ABANDON_MS] = [5000, 1000];
 
-/** A lock, from its request until its session is closed. */
+/** A lock, from its request to the end of its release. */
 export interface Claim {
   readonly runId: string;
   /** Canonical names, each with its kind as a prefix. Change them only with narrowClaim. */

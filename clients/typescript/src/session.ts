@@ -1,7 +1,7 @@
-// Opens sessions and renews them. Each lock has a session of its own, and one request renews many.
+// Opens sessions and renews them. A session serves one lock at a time, and one request renews many.
 import { Cancellation, unlessAborted } from "./cancellation.js";
 import { measureStalls, now, stalled, waitAtMost, whenDue } from "./clock.js";
-import type { Cluster } from "./cluster.js";
+import type { CallOptions, Cluster } from "./cluster.js";
 import { freeSpareFile, reserveFiles } from "./connections.js";
 import { Deadline, MAX_STALL_MS } from "./deadline.js";
 import { isRefused, Unavailable } from "./errors.js";
@@ -22,6 +22,9 @@ const timingBase = (ttlMs: number): number => Math.min(ttlMs, MAX_TIMING_BASE_MS
 const keepaliveIntervalMs = (ttlMs: number): number => timingBase(ttlMs) / 3;
 const keepaliveAttemptMs = (ttlMs: number): number => Math.min(timingBase(ttlMs) / 4, ATTEMPT_MS);
 
+/** The commands that one lock may send, and their numbers after the session's usedSeq (rule 12). */
+export const SEQ = { acquire: 1, try: 2, release: 3, fence: 4, withdraw: 5 } as const;
+
 /** A session's lease, as the client counts it. */
 export class Session {
   readonly cluster: Cluster;
@@ -36,6 +39,8 @@ export class Session {
   toOpen?: Json;
   /** Says why the cluster has refused the API token since the last renewal, if it has. */
   denial?: string;
+  /** The commands of its former locks have numbers up to this one. */
+  usedSeq = 0;
   #stalledAtRenewal = stalled();
   #isRenewed = true;
   readonly #keeper: Keeper;
@@ -87,6 +92,11 @@ export class Session {
     return this.#isRenewed;
   }
 
+  /** Reports whether no keepalive is late, so that a new lock gets the usual lease. */
+  isFresh(): boolean {
+    return this.hasLease() && now() < this.renewedAt + timingBase(this.ttlMs) / 2;
+  }
+
   /** Records the answer to a keepalive that was sent at `sent`. kept is undefined if the session is gone. */
   noteKeepalive(sent: number, kept?: Json): void {
     if (!this.hasLease()) return;
@@ -130,10 +140,11 @@ function beginLease(cluster: Cluster, opened: Json, deadline: Deadline): Promise
   });
 }
 
-/** Ends a session with its holds, its waiting request and any late copy of that. It outlasts an outage. */
-export function closeSession(cluster: Cluster, sender: Sender, id: string, onProgress?: () => void): Promise<unknown> {
-  const options = { sender, deadline: new Deadline(MAX_STALL_MS), onProgress };
-  return cluster.call("DELETE", `/v1/sessions/${id}`, undefined, options);
+/** Ends a session with its holds, its waiting request and any late copy of that. By default, it outlasts an outage. */
+export function closeSession(
+  cluster: Cluster, sender: Sender, id: string, { deadline = new Deadline(MAX_STALL_MS), onProgress }: CallOptions = {},
+): Promise<unknown> {
+  return cluster.call("DELETE", `/v1/sessions/${id}`, undefined, { sender, deadline, onProgress });
 }
 
 /** Reports whether the process renews any session. */

@@ -44,10 +44,11 @@ async function watch(cluster: Cluster, locks: Map<string, Held>): Promise<void> 
   const address = cluster.choice.own;
   const stream = await cluster.openStream(address);
   stream.onLoss = (session) => locks.get(session)?.lose();
-  let watched = new Set<string>();
+  // Each lock of a session subscribes, because its loss may have been reported before its grant had arrived.
+  let watched = new Set<Held>();
   while (stream.isOpen && locks.size > 0 && address === cluster.choice.own) {
-    const added = [...locks.keys()].filter((session) => !watched.has(session));
-    watched = new Set(locks.keys());
+    const added = [...locks].filter(([, lock]) => !watched.has(lock)).map(([session]) => session);
+    watched = new Set(locks.values());
     while (added.length > 0) {
       subscribe(stream, address, added.splice(0, MAX_BATCH)).catch(() => stream.close("failed"));
     }
