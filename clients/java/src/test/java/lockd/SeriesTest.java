@@ -17,7 +17,7 @@ class SeriesTest extends WithNode {
     void interruptedThreadReleasesAndStaysInterrupted() throws Exception {
         try (var warnings = new Warnings()) {
             for (int i = 0; i < CYCLES; i++) {
-                HeldLock lock = client.lock(ref, TRY);
+                HeldLock lock = client.lock(ref);
                 Thread.currentThread().interrupt();
                 lock.release();
                 assertTrue(Thread.interrupted());
@@ -53,11 +53,12 @@ class SeriesTest extends WithNode {
     void leaderGetsNoSessionWithTheTtlOfLocks() throws Exception {
         try (var plain = node.client().build()) {
             for (int i = 0; i < 2 * IdleSessions.MIN_SERIES; i++) {
-                plain.lock(ref, TRY).release();
+                plain.lock(ref).release();
             }
-            Json session = plain.campaign(ref, TRY, lock ->
-                    ask("/v1/sessions/" + ask("/v1/locks?ref=" + ref, null).objects("holders").get(0).text("session"),
-                            null));
+            Json session = plain.campaign(ref, LockOptions.DEFAULT, lock -> {
+                String id = ask("/v1/locks?ref=" + ref, null).objects("holders").get(0).text("session");
+                return ask("/v1/sessions/" + id, null);
+            });
             assertEquals(Duration.ofSeconds(15).toMillis(), session.number("ttl_ms"));
         }
     }
