@@ -5,6 +5,7 @@ import https from "node:https";
 import { isIP, type Socket } from "node:net";
 import { devNull } from "node:os";
 import { laneOf, lookup, withoutLane } from "./lanes.js";
+import { resolveHost } from "./lookups.js";
 import { type Proxy, proxyFor, useTunnels } from "./proxy.js";
 import { clearTimeout, setImmediate, setTimeout } from "./timers.js";
 
@@ -111,8 +112,10 @@ export function limitDial(socket: Socket, url: string, ms: number): void {
   };
   // If the event loop was blocked, it runs its timers before it notices the connection.
   const start = () => setTimeout(() => setImmediate(check), ms).unref();
-  if (isIP(new URL(url).hostname.replace(/[[\]]/g, ""))) start();
-  else socket.once("lookup", start);
+  const host = new URL(url).hostname.replace(/[[\]]/g, "");
+  if (isIP(host)) start();
+  // This shares the socket's lookup. With a recent result, the socket has emitted "lookup" already.
+  else resolveHost(host).then(start, () => {});
 }
 
 export function closeIdleConnections(matches: (socket: Socket, pool: Pool) => boolean = () => true): void {

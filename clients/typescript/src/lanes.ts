@@ -2,7 +2,6 @@
 import type { LookupAddress } from "node:dns";
 import type { LookupFunction } from "node:net";
 import { knownAddresses, resolveHost } from "./lookups.js";
-import { setImmediate } from "./timers.js";
 
 const MAX_LANES = 8;
 
@@ -28,7 +27,6 @@ export function lookup(lane: number): LookupFunction {
       if (options.all) callback(null, all);
       else callback(null, all[0].address, all[0].family);
     };
-    // With a recent result, the socket would emit "lookup" before its request has it, and limitDial would miss that.
-    resolveHost(host).then(() => setImmediate(answer), (error) => callback(error, []));
+    resolveHost(host).then(answer, (error) => callback(error, []));
   };
 }
