@@ -69,7 +69,7 @@ func (c *Client) do(ctx context.Context, r *call) (response *wire.Response, err 
 	if !r.Urgent && !r.attempted { // the latter is the next poll of a waiting acquire
 		began := c.nodes.noteRequest()
 		defer func() {
-			if response != nil {
+			if response != nil && !wasQueued(response, err) {
 				c.nodes.noteResponse(began)
 			}
 		}()

@@ -1,6 +1,12 @@
 package client
 
-import "time"
+import (
+	"errors"
+	"net/http"
+	"time"
+
+	"lockd/client/internal/wire"
+)
 
 // traffic tells whether a client sends so many requests that forwarding them to the leader matters.
 type traffic struct {
@@ -43,3 +49,10 @@ func (t *traffic) countResponse(began, now time.Time) {
 }
 
 func (t *traffic) isBusy(now time.Time) bool { return now.Before(t.busyUntil) }
+
+// wasQueued reports whether an acquire has spent its time in a lock's queue, which says nothing about the link. A grant
+// after a wait needs no such check, because its release follows.
+func wasQueued(response *wire.Response, err error) bool {
+	refusal, isRefused := errors.AsType[*Error](err)
+	return response.Status == http.StatusAccepted || isRefused && refusal.Problem.WaitedMS != nil
+}

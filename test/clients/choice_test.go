@@ -161,6 +161,28 @@ func leavesFarFollowerWhileLooping(x *trial) {
 	})
 }
 
+func staysAtItsNodeAsAStandby(x *trial) {
+	const tries = 12
+	d, leader := x.console(), x.Leader()
+	lock, _ := d.clientAt(x.Followers()[0], leader)
+	x.occupy(name)
+	lock.Options = options{"wait": 0.5}
+	acquiresAtLeader := func() string {
+		_, metrics := leader.Get("/metrics")
+		return fmt.Sprintf("%s", regexp.MustCompile(`lockd_http_requests_total{route="[^"]*/acquire".*`).FindAll(metrics, -1))
+	}
+	before := acquiresAtLeader()
+	for range tries {
+		d.do(lock)
+	}
+	for range tries {
+		d.want("refused occupied .*")
+	}
+	if after := acquiresAtLeader(); after != before {
+		x.Errorf("the standby has moved to the leader: %s, and then %s", before, after)
+	}
+}
+
 // A client that gave each machine 2.5 s would mostly miss the limit in one of its starts.
 func skipsMachinesThatAreOff(x *trial) {
 	const machines, starts, limit = 12, 3, 20 * time.Second

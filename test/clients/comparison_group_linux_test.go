@@ -272,3 +272,26 @@ func (g *group) loopLoners(warmUp time.Duration) {
 		g.values[cycleRate] = math.Round(100*slices.Min(rates)) / 100
 	}
 }
+
+// standbyRef is held by another process while the standbys ask for it.
+const standbyRef = "standby"
+
+// loopStandbys has new clients wait briefly, again and again. Once they have their connections, they need no more.
+func (g *group) loopStandbys(leader *real.Node) {
+	const standbys, warmUp, rounds = 9, 3, 14
+	if g.kind.name == "lockctl" { // each of its tries is a new process
+		return
+	}
+	clients := g.newCallers(os.DevNull)
+	for round := range rounds {
+		if round == warmUp {
+			g.fronts[leader].NewConnections()
+		}
+		for i := range standbys {
+			clients.start(i, standbyRef, 500*time.Millisecond)
+		}
+		clients.join()
+	}
+	g.values[moves] = float64(g.fronts[leader].NewConnections())
+	clients.kill()
+}

@@ -124,8 +124,9 @@ var (
 	triesTime   = figure{name: "first tries (s)", slack: 1, share: 0.25}
 	cycleRate   = figure{name: "cycles per second", isMoreBetter: true, share: 0.33}
 	connections = figure{name: "connections per client", slack: 0.5, share: 0.25}
+	moves       = figure{name: "standbys' new connections to the leader", slack: 1}
 
-	figures = []figure{locksLost, leastLease, lastGrant, failedTries, triesTime, cycleRate, connections}
+	figures = []figure{locksLost, leastLease, lastGrant, failedTries, triesTime, cycleRate, connections, moves}
 )
 
 // loss returns by how much the new value is worse than the old one.

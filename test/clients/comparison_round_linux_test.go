@@ -170,6 +170,11 @@ func (r *round) measure() map[subject]pair {
 		}
 		r.together(func(g *group) { g.loopLoners(warmUp) })
 	}
+	if isCalm && r.site == lan {
+		r.occupy(standbyRef)
+		leader := r.Leader()
+		r.together(func(g *group) { g.loopStandbys(leader) })
+	}
 	values := make(map[subject]pair)
 	for i := 0; i < len(r.groups); i += 2 {
 		old, new := r.groups[i], r.groups[i+1]

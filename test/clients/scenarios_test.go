@@ -64,6 +64,7 @@ var scenarios = []struct {
 	{name: "repeats a command exactly once", run: repeatsOnce},
 	{name: "uses the leader only while it is busy", run: usesLeaderWhileBusy},
 	{name: "leaves a far follower only while it loops", run: leavesFarFollowerWhileLooping},
+	{name: "stays at its node as a standby", run: staysAtItsNodeAsAStandby},
 	{name: "passes over bad nodes", run: passesBadNodes},
 	{name: "passes over a node that hangs behind a name for all", run: usesOneNameForAll},
 	{name: "obeys HTTP_PROXY", run: obeysProxyVariables},

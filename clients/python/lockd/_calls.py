@@ -167,7 +167,8 @@ class Caller:
             address, sent, headers, outcome = await self._attempt(call)
             if isinstance(outcome, Response):
                 self._note_service(call, address, sent, outcome)
-                if outcome.status != 202 and not call.is_keepalive:
+                was_queued = outcome.status == 202 or "waited_ms" in outcome.body  # that says nothing about the link
+                if not was_queued and not call.is_keepalive:
                     self.choice.note_response(began)
                 if outcome.status >= 300:
                     raise Refused(outcome.body)

@@ -94,6 +94,9 @@ function checkCertificates(pem: string): string {
   return pem;
 }
 
+/** The time in a lock's queue says nothing about the link. */
+const wasQueued = (response: Json): boolean => "wait_left_ms" in response || "waited_ms" in response;
+
 function checkAddresses(addresses: string[], hasToken: boolean): string[] {
   if (addresses.some((address) => address.includes("@") || SECRET.test(address))) {
     throw new LockdError("an address contains a user, a password or a token: put the token into the credentials");
@@ -232,10 +235,10 @@ export class Cluster {
     try {
       if (isCounted) this.choice.noteRequest();
       const answer = await this.#retry({ method, path, body, pool, sender, isPoll }, deadline, options);
-      if (isCounted) this.choice.noteResponse(began);
+      if (isCounted && !wasQueued(answer.body)) this.choice.noteResponse(began);
       return answer;
     } catch (error) {
-      if (isCounted && error instanceof Refused) this.choice.noteResponse(began);
+      if (isCounted && error instanceof Refused && !wasQueued(error.problem)) this.choice.noteResponse(began);
       throw error;
     } finally {
       stopMeasuring();

@@ -108,10 +108,10 @@ final class Cluster {
         traffic.count();
         try {
             Answer answer = retry(call, true);
-            traffic.countResponse(began);
+            traffic.countResponse(began, answer.body());
             return answer;
         } catch (RefusedException refusal) {
-            traffic.countResponse(began);
+            traffic.countResponse(began, refusal.problem());
             throw refusal;
         }
     }

@@ -38,7 +38,11 @@ final class Traffic {
     }
 
     /** Detects a caller that loops at a node too far away for BUSY_REQUESTS. {@code began} is by Clock.now. */
-    void countResponse(long began) {
+    void countResponse(long began, Json response) {
+        // The time in a lock's queue says nothing about the link.
+        if (response.has("wait_left_ms") || response.has("waited_ms")) {
+            return;
+        }
         Streak former = streak.get();
         if (began < former.respondedAt()) { // a failover or a batch of grants delays many requests at once
             return;
