@@ -143,8 +143,10 @@ type Wait struct {
 	Blockers
 	// BlockedAt has the reference at which each run of BlockedBy is in the way. It is absent if that is this one for all.
 	BlockedAt []string `json:"blocked_at,omitzero"`
-	Reason    string   `json:"reason,omitzero"`
-	Client    Client   `json:"client"`
+	// BlockedNames has the first other references in its way that stay blocked after their holds have ended.
+	BlockedNames []string `json:"blocked_names,omitzero"`
+	Reason       string   `json:"reason,omitzero"`
+	Client       Client   `json:"client"`
 	// Request is the request's number, by which a break removes it.
 	Request uint64 `json:"request,omitzero"`
 	Attributes

@@ -92,6 +92,8 @@ type Blockers struct {
 	BlockedBy []Owner
 	// At has for each of them the text of a name at which it is in the way. It is nil for a deferred request.
 	At []string
+	// Closed has the first names in its way that a hold keeps blocked although it has ended.
+	Closed []string
 	// More says that there are more, or that the search was ended because it took long.
 	More bool
 	// Hidden says that the request also waits at names that the reader may not read.
@@ -205,10 +207,10 @@ func (v *View) BlockedBy(r *Request) Blockers {
 				if s.passes(r, h, w.Name) {
 					return Owner{}
 				}
-				return h.Owner()
+				return b.ownerOf(h)
 			})
 			if s.isFull(b.claim, i) {
-				s.sharers(w.Name, func(h *Hold) bool { return b.look(h.Owner(), w.Name.Text) })
+				s.sharers(w.Name, func(h *Hold) bool { return b.look(b.ownerOf(h), w.Name.Text) })
 			}
 		default:
 			b.found.Hidden = true
@@ -250,6 +252,14 @@ func (b *blockerSearch) addFreezes(freezes []FreezeRecord) {
 			b.found.FrozenBy = append(b.found.FrozenBy, f)
 		}
 	}
+}
+
+// ownerOf returns the run of a hold that is in the way. If the hold has ended, it adds the name.
+func (b *blockerSearch) ownerOf(h *Hold) Owner {
+	if h.Run == "" && len(b.found.Closed) < MaxBlockers && !slices.Contains(b.found.Closed, h.Name.Text) {
+		b.found.Closed = append(b.found.Closed, h.Name.Text)
+	}
+	return h.Owner()
 }
 
 // look adds a run that is in the way at a name, and reports whether the search goes on.

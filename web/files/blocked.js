@@ -4,7 +4,7 @@ import { pathOf, send } from "./api.js";
 import { ask, reasonField } from "./dialog.js";
 import { h } from "./dom.js";
 import { duration, fact, finished, holder, linked, nameText, path, text, time } from "./format.js";
-import { firstWaiter, otherObstacles } from "./obstacles.js";
+import { situationOf } from "./obstacles.js";
 
 // blockedFacts takes the history of the name, which may no longer contain the hold.
 export function blockedFacts(hold, endings) {
@@ -35,13 +35,13 @@ function result(hold, ending) {
   return h("b", { class: "warn" }, finished(hold));
 }
 
-export function askToUnblock(name, hold, state, endings) {
+export function askToUnblock(name, hold, endings) {
   ask({
     title: ["Unblock ", path(nameText(name)), "?"],
     facts: [blockedFacts(hold, endings),
-      h("dl", {}, firstWaiter(state), otherObstacles(state, ({ token }) => token === hold.token)),
       h("p", {}, "This cancels the min-hold, which keeps the job from running again. ",
         "Repeat the job with its min-hold, or a later attempt runs it once more.")],
+    situation: situationOf(name, hold),
     fields: reasonField("Your reason, for the list of breaks"),
     confirm: "Unblock", gone: "This name has already been unblocked.",
     async act({ reason }) {

@@ -6,27 +6,26 @@ import { get, pathOf, send } from "./api.js";
 import { ask, reasonField } from "./dialog.js";
 import { h } from "./dom.js";
 import { duration, fact, holder, linked, nameText, ownReason, path, text, time } from "./format.js";
-import { firstWaiter, otherObstacles } from "./obstacles.js";
+import { situationOf } from "./obstacles.js";
 
 // From this level, a break waits maxStoppingMS for the holder to let go, and keeps its min-hold (rules 20 and 33).
 const levelOfStopping = 6, maxStoppingMS = 10000;
 
-// askToBreak takes the state of the lock and the cluster's level.
-export async function askToBreak(name, hold, { state, level, reason }) {
+// askToBreak takes the cluster's level.
+export async function askToBreak(name, hold, { level, reason }) {
   // Only users who may read all names see the sessions of others.
   const session = hold.session ? await get(`sessions/${hold.session}`).catch(() => null) : { lock_delay_ms: 0 };
   const afterwards = delay(hold, session, level);
   ask({
     title: ["Break this hold of ", path(nameText(name)), "?"],
     facts: h("dl", {}, holdInBrief(hold),
-      hold.last_heard_ms !== undefined && fact("Last heard", `${duration(hold.last_heard_ms)} ago`),
       fact("Its owner", hold.session
         ? "is told within a keepalive. lockctl run then stops its command. Until then the work continues."
         : "is not told, because the hold has no session. If it is still running, it continues."),
       hold.min_hold_until && !hold.until_success && excludes(hold) && fact("Its min-hold", minHold(hold, level)),
       afterwards && fact("Then", afterwards),
-      firstWaiter(state), otherObstacles(state, ({ token }) => token === hold.token),
       fact("Token", `${hold.token}. A later holder has a different token and is not affected.`)),
+    situation: situationOf(name, hold),
     fields: reasonField("Your reason, for the history of the lock", true, reason),
     confirm: "Break", isDangerous: true, gone: "This hold has already ended.",
     async act({ reason }) {
@@ -45,6 +44,7 @@ export function askToLift(name, hold, reason) {
     title: ["Release ", path(nameText(name)), " for its owner?"],
     facts: h("dl", {}, holdInBrief(hold),
       fact("Then", !hold.failure && "Its owner is not told. ", "The history names you."), failuresStay(hold)),
+    situation: situationOf(name, hold),
     fields: reasonField("Your reason, for the history of the lock", true, reason),
     confirm: "Release", gone: "This hold has already ended.",
     async act({ reason }) {

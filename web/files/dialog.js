@@ -3,16 +3,17 @@
 import { byID, h, update } from "./dom.js";
 import { path } from "./format.js";
 
-const typingMS = 200;
+const typingMS = 200, situationMS = 1000;
 const otherValues = "It has other values, so it was not sent. Restore them, or cancel and look at the lock.";
 
 const valuesOf = (form) => Object.fromEntries([...new FormData(form)].map(([name, value]) => [name, value.trim()]));
 
 // ask opens the dialog. act gets the trimmed values of the fields by name, and returns what to tell a screen
 // reader. If it fails, the dialog stays open with the error. gone replaces the error not_held. preview gets
-// the same values whenever they change, and returns what act would do.
-export function ask({ title, facts, fields, confirm, isDangerous, gone, preview, act }) {
+// the same values whenever they change, and returns what act would do. situation returns facts that may change.
+export async function ask({ title, facts, situation, fields, confirm, isDangerous, gone, preview, act }) {
   const dialog = byID("action"), form = dialog.querySelector("form"), button = byID("action-confirm");
+  update("action-situation", situation && await read(situation));
   update("action-title", title);
   update("action-facts", facts);
   update("action-error");
@@ -43,6 +44,18 @@ export function ask({ title, facts, fields, confirm, isDangerous, gone, preview,
   followInput(form, preview);
   dialog.showModal();
   if (document.activeElement.name === "reason") document.activeElement.select();
+  if (situation) followSituation(situation, () => dialog.open && form.onsubmit === submit);
+}
+
+const read = (situation) =>
+  situation().catch((error) => h("p", { class: "warn" }, "What else is in the way cannot be read. ", path(error.message)));
+
+async function followSituation(situation, isShown) {
+  while (isShown()) {
+    await new Promise((resolve) => setTimeout(resolve, situationMS));
+    const view = isShown() && await read(situation);
+    if (isShown()) update("action-situation", view);
+  }
 }
 
 // followInput keeps the preview up to date, and drops an answer for earlier input or an earlier dialog.

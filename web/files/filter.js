@@ -13,7 +13,8 @@ const isCondition = (part) => new RegExp(`^${condition}`).test(part);
 export function parseFilter(search) {
   const parts = search.trim().split(separator);
   return {
-    where: parts.filter(isCondition).map((part) => part.replace(escapedComma, ",").trim()),
+    where: parts.filter(isCondition).map((part) => part.replace(escapedComma, ",").trim())
+      .filter((each) => each.indexOf("=") < each.length - 1), // the user has yet to type its value
     words: parts.filter((part) => !isCondition(part)).flatMap((part) => part.split(/\s+/)).filter(Boolean),
   };
 }
@@ -26,5 +27,6 @@ export function filterLine(search = "") {
   const { where, words } = parseFilter(search);
   return where.length > 0 && h("p", { class: "sub filter" }, joined(
     words.length > 0 && ["Containing “", text(words.join(" ")), "”"],
-    ["With ", where.map((each) => [h("span", { class: "label" }, text(each)), " "])]));
+    ["With ", where.map((each) => [h("span", { class: "label" }, text(each)), " "])],
+    where.some((each) => /\s/.test(each)) && "Other words go before the conditions."));
 }

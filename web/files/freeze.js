@@ -7,7 +7,7 @@ import { ask, choiceField, reasonField, refField } from "./dialog.js";
 import { h } from "./dom.js";
 import { duration, endOf, fact, joined, linked, path, program, text, time, timeLeft } from "./format.js";
 import { endChoices, newID, timeLost } from "./hold.js";
-import { firstWaiter, otherObstacles } from "./obstacles.js";
+import { situationOf } from "./obstacles.js";
 
 const author = (freeze) => freeze.user ?? program(freeze);
 
@@ -20,9 +20,6 @@ export const freezeFacts = (freeze) => [
   fact("Since", `${duration(freeze.frozen_ms)} ago, `, time(freeze.frozen_at)),
   fact("Ends", freeze.ends_at ? endOf(freeze) : "when it is removed"),
 ];
-
-// withoutStandIn removes the false hold that a node of 0.9.0 adds to the state of a frozen lock.
-export const withoutStandIn = (state) => ({ ...state, covered_by: state.covered_by?.filter((hold) => !hold.freeze) });
 
 export const askToFreeze = (ref) => askToSet({ ref }, {
   title: "Freeze a tree", confirm: "Freeze", nameField: refField(ref), preview: coveragePreview,
@@ -68,17 +65,16 @@ async function requireUnchanged({ ref, id, reason, ends_at }) {
   const present = freezes.find((other) => other.ref === ref && other.id === id);
   if (!present) throw new Error("This freeze has already ended.");
   if (present.reason !== reason || present.ends_at !== ends_at) {
-    throw new Error("This freeze was changed meanwhile. Cancel, and look at it again.");
+    throw new Error("This freeze has changed since the dialog opened. Cancel, and look at it again.");
   }
 }
 
-export async function askToUnfreeze(freeze) {
+export function askToUnfreeze(freeze) {
   const { ref, id } = freeze;
-  const state = await get("locks", { ref }).then(withoutStandIn, () => null);
-  const isThis = (other) => other.ref === ref && other.id === id;
   ask({
     title: ["Unfreeze ", path(ref), "?"],
-    facts: h("dl", {}, freezeFacts(freeze), state && [otherObstacles(state, isThis), firstWaiter(state)]),
+    facts: h("dl", {}, freezeFacts(freeze)),
+    situation: situationOf({ ref }, freeze),
     confirm: "Unfreeze", gone: "This freeze has already ended.",
     async act() {
       const { removed } = await send("POST", "freezes/remove", { ref, id });

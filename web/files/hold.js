@@ -7,6 +7,7 @@ import { coveragePreview, persistentHolds, requireKnown } from "./coverage.js";
 import { ask, checkField, choiceField, reasonField, refField } from "./dialog.js";
 import { h } from "./dom.js";
 import { briefDuration, endOf, fact, nameText, path, time } from "./format.js";
+import { situationOf } from "./obstacles.js";
 
 const runPrefix = "page-";
 // The request has a private session that no client renews, so that it keeps its place when the tab closes.
@@ -96,6 +97,7 @@ export function askToRelease(name, hold) {
   ask({
     title: ["Release ", path(nameText(name)), "?"],
     facts: h("dl", {}, holdInBrief(hold), failuresStay(hold)),
+    situation: situationOf(name, hold),
     confirm: "Release", gone: "This hold has already ended.",
     async act() {
       await send("POST", `${pathOf(name)}/release`, { ...name, run_id: hold.run_id, token: hold.token, success: true });

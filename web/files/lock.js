@@ -10,12 +10,13 @@ import {
   blockedUntil, brokenBy, commands, details, duration, endOf, fact, hasEnded, holder, joined, linked, nameText, number,
   passes, path, program, rule, sub, text, time,
 } from "./format.js";
-import { askToFreeze, askToMoveEnd, askToUnfreeze, freezeFacts, freezeInBrief, withoutStandIn } from "./freeze.js";
+import { askToFreeze, askToMoveEnd, askToUnfreeze, freezeFacts, freezeInBrief } from "./freeze.js";
 import { graph } from "./graph.js";
 import { askToExtend, askToHold, askToRelease, askToWithdraw, mayRelease, mayWithdraw } from "./hold.js";
 import { readInventory } from "./inventory.js";
 import { jobsInBrief } from "./jobs.js";
 import { isKnown, mayRead } from "./names.js";
+import { withoutStandIn } from "./obstacles.js";
 import { queue } from "./queue.js";
 import { trackRecord } from "./record.js";
 import { countUses, useCounts } from "./resources.js";
@@ -48,12 +49,12 @@ export async function lock(name, status, access) {
     mayBreak && !mayRelease(hold, access) && isLiftable(hold) &&
       button("primary", "Release …", () => askToLift(name, hold)),
     mayBreak &&
-      button("danger", "Break …", () => askToBreak(name, hold, { state, level: status.level })),
+      button("danger", "Break …", () => askToBreak(name, hold, { level: status.level })),
   ];
   const blockedNotice = (hold) => h("div", { class: "hold", "data-key": `blocked ${hold.token}` },
     blockedFacts(hold, endings),
     mayBreak && hold.min_hold_until &&
-      h("div", { class: "actions" }, button("plain", "Unblock …", () => askToUnblock(name, hold, state, endings))));
+      h("div", { class: "actions" }, button("plain", "Unblock …", () => askToUnblock(name, hold, endings))));
   const leaveAction = (wait) => (!consistency && name.ref && mayWithdraw(wait, access)
     ? button("plain", "Stop waiting …", () => askToWithdraw(name, wait))
     : mayBreak && button("plain", "Take it out of the queue …", () => askToRemove(name, wait)));

@@ -18,7 +18,7 @@ import { resources } from "./resources.js";
 
 // The page reads again after busyMS if there were events, and after idleMS without: a failed node,
 // a renewed lease and a job that becomes overdue make none.
-const busyMS = 1000, idleMS = 3000, typingMS = 150;
+const busyMS = 1000, idleMS = 3000, typingMS = 150, signOutMS = 2000;
 
 const views = new Map([
   ["", "Locks"], ["jobs", "Jobs"], ["resources", "Resources"], ["timeline", "Timeline"], ["losses", "Lost"],
@@ -80,9 +80,11 @@ function readViews(show) {
     try {
       if (show(id, await view)) state.subjects[id] = subject;
     } catch (error) {
-      const isMain = ["list", "lock", "cluster"].includes(id), name = id === "lock" && chosenName();
-      const notice = isMain && [name && title(name), h("p", { class: "notice alarm" }, "This cannot be loaded.")];
-      if (state.subjects[id] !== subject && show(id, notice)) state.subjects[id] = null;
+      const isRefused = ["forbidden", "invalid_request"].includes(error.code) || id === "lock" && state.status?.catching_up;
+      const name = id === "lock" && chosenName(), why = isRefused ? path(error.message) : "This cannot be loaded.";
+      const notice = ["list", "lock", "cluster"].includes(id) && [name && title(name), h("p", { class: "notice" }, why)];
+      if ((isRefused || state.subjects[id] !== subject) && show(id, notice)) state.subjects[id] = null;
+      if (isRefused) return; // the address is at fault, and the node is well
       throw error;
     }
   };
@@ -93,7 +95,8 @@ function readViews(show) {
   const access = get("access", { consistency: "stale" }).then((answer) => (state.access = answer), () => {});
   if (address().get("view") === "cluster") return [access, fill("cluster", status.then(() => cluster(state.status)))];
   const known = state.status && state.access ? Promise.resolve() : Promise.all([status, access]);
-  const name = chosenName(), parts = [status, access, known, name && fill("lock", known.then(() => lockView(name)))];
+  const name = chosenName();
+  const parts = [status, access, known, name && fill("lock", known.then(() => lock(name, state.status, state.access)))];
   const other = new Map([
     ["losses", losses], ["resources", () => resources(state.status, state.access)], ["jobs", () => jobs(state.access)],
     ["timeline", () => timeline((view) => show("list", view))],
@@ -104,11 +107,6 @@ function readViews(show) {
     fill("list", page.then((names) => list(names, state.access))), fill("recent", recent.then(recentLosses)),
     fill("attention", Promise.all([page, recent]).then((both) => !isSearch && attention(...both)))];
 }
-
-const lockView = (name) => lock(name, state.status, state.access).catch((error) => {
-  if (!["forbidden", "invalid_request"].includes(error.code) && !state.status.catching_up) throw error;
-  return [title(name), h("p", {}, path(error.message))];
-});
 
 // aboveResources names the overdue and failing resources, which may be on any page of their list.
 async function aboveResources() {
@@ -135,7 +133,7 @@ function showHeader() {
   update("user", access && access.user !== "nobody" && [access.user, h("button", { class: "plain", onclick: signOut }, "Sign out")]);
   byID("freeze").hidden = !mayBreakSome(access);
   byID("hold-tree").hidden = mayBreakSome(access) || !mayHoldSomeTree(access);
-  document.body.classList.toggle("stale", Boolean(!status?.leader || failure && failure.code !== "invalid_request"));
+  document.body.classList.toggle("stale", Boolean(!status?.leader || failure));
   update("banner", notices(isUnreachable).map((notice) => notice && h("p", {}, notice)));
 }
 
@@ -211,17 +209,17 @@ function showOnly(ids) {
 }
 
 async function askToSignIn(why) {
-  Object.assign(state, { mustSignIn: true, access: null, subjects: {} });
+  Object.assign(state, { mustSignIn: true, access: null, subjects: {}, round: state.round + 1 });
   for (const id of ["views", "health", "user", "banner", "attention", "list", "recent", "lock", "cluster"]) update(id);
   byID("action").close();
-  // An open cluster needs no sign-in.
-  if ((await fetch("v1/status", { credentials: "omit" }).catch(() => ({}))).ok) {
-    forgetPageKey();
-    return location.reload();
-  }
   update("login-error", why);
   showOnly(["login"]);
   byID("token").focus();
+  // An open cluster needs no sign-in.
+  if ((await fetch("v1/status", { credentials: "omit" }).catch(() => ({}))).ok) {
+    forgetPageKey();
+    location.reload();
+  }
 }
 
 async function signIn(login) {
@@ -240,11 +238,11 @@ async function signIn(login) {
 
 // signOut works without the node, too: the cookie is useless without the page key.
 async function signOut() {
-  const failure = await send("DELETE", "login").then(() => null, (error) => error);
+  const recorded = send("DELETE", "login").then(() => true, () => false);
   forgetPageKey();
-  if (!failure) return location.reload();
-  state.round++;
-  await askToSignIn(`This browser is signed out, but the cluster could not record that. ${failure.message}`);
+  const late = new Promise((resolve) => setTimeout(resolve, signOutMS));
+  if (await Promise.race([recorded, late])) return location.reload();
+  await askToSignIn("This browser is signed out. The cluster has not confirmed that.");
 }
 
 byID("login").onsubmit = (event) => {

@@ -2,50 +2,76 @@
 // limits, pools, hotfixes and the order of the queue, which only the lock table knows.
 
 import { linkToLock } from "./address.js";
+import { get, pathOf } from "./api.js";
 import { h } from "./dom.js";
-import { blockedUntil, count, fact, hasEnded, holder, nameText, path, program, separated, sub } from "./format.js";
+import {
+  blockedUntil, duration, fact, hasEnded, holder, joined, nameText, path, program, separated, sub,
+} from "./format.js";
 
-const maxBlockers = 3;
+const maxBlockers = 3, pageSize = 20;
 
 const lockLink = (name) => h("a", { href: linkToLock(name) }, path(nameText(name)));
+const lockLinks = (refs) => separated(", ", refs.map((ref) => lockLink({ ref })));
 
-export const frozenBy = ({ frozen_by, any }) => frozen_by &&
-  [any ? "skips what is frozen: " : "waits for the freeze of ", separated(", ", frozen_by.map((ref) => lockLink({ ref })))];
+// withoutStandIn removes the false hold that a node of 0.9.0 adds to the state of a frozen lock.
+export const withoutStandIn = (state) => ({ ...state, covered_by: state.covered_by?.filter((hold) => !hold.freeze) });
+
+// stoppedBy names the freezes and the other blocked names for which a waiter waits.
+export const stoppedBy = ({ frozen_by, blocked_names, any }) => joined(
+  frozen_by && [any ? "skips what is frozen: " : "waits for the freeze of ", lockLinks(frozen_by)],
+  blocked_names && [any ? "skips what is blocked: " : "waits for what is blocked: ", lockLinks(blocked_names)]);
 
 // behind names the first blockers of a waiter, and links the other locks at which they are. It names them by program
 // if the state of the lock has them, and else by run id.
-export function behind({ blocked_by, blocked_by_users, blocked_at, more_blockers }, state) {
+export function behind({ blocked_by, blocked_by_users, blocked_at, more_blockers }, state, isShown = () => true) {
   const known = [...state.holders, ...state.waiters, ...(state.covered_by ?? []), ...(state.waiting_above ?? [])]
     .filter((other) => !other.same_run); // a duplicate blocks no request
-  const blockers = blocked_by.slice(0, maxBlockers).map((run_id, i) => {
-    const user = blocked_by_users?.[i] ?? "nobody", ref = blocked_at?.[i];
+  const blockers = blocked_by.map((run_id, i) => {
+    const user = blocked_by_users?.[i] ?? "nobody", ref = blocked_at?.[i], isElsewhere = ref && ref !== state.ref;
     const record = known.find((other) => other.run_id === run_id && (other.user ?? "nobody") === user);
-    return [program(record ?? { run_id }), ref && ref !== state.ref && [" at ", lockLink({ ref })]];
-  });
-  const hasMore = more_blockers || blocked_by.length > maxBlockers;
-  return blockers.length > 0 && ["behind ", separated(", ", blockers), hasMore && " and others"];
+    return isShown(isElsewhere) && [program(record ?? { run_id }), isElsewhere && [" at ", lockLink({ ref })]];
+  }).filter(Boolean);
+  const hasMore = more_blockers || blockers.length > maxBlockers;
+  return blockers.length > 0 && ["behind ", separated(", ", blockers.slice(0, maxBlockers)), hasMore && " and others"];
 }
 
-// firstWaiter describes the head of a lock's queue for a dialog. Behind a limit, a waiter needs only one of its
-// blockers to go, so they are not listed as if it needed all.
-export function firstWaiter(state) {
-  const [first] = state.waiters;
-  if (first?.position !== 1) return state.waiter_count > 0 && fact("Waiting", count(state.waiter_count, "request"));
-  const blockers = first.limit > 1 ? `wants one of ${first.limit} slots` : behind(first, state);
-  return fact("Waiting", holder(first), state.waiter_count > 1 && `, and ${state.waiter_count - 1} more`,
-    first.frozen_by && h("div", {}, h("b", { class: "warn" }, "▲ ", frozenBy(first))), sub(blockers),
-    first.hidden && sub("also wants locks that you may not read"));
+const readState = (name) => get(pathOf(name), { ...name, limit: pageSize }).then(withoutStandIn);
+
+// situationOf returns a function that reads what else holds, freezes or waits at a name, for a dialog about subject.
+export const situationOf = (name, subject) => async () => {
+  const state = await readState(name), [tree] = state.waiting_above ?? [];
+  const isSubject = (record) => (subject.id ? record.ref === subject.ref && record.id === subject.id
+    : record.token === subject.token);
+  const heardMS = state.holders.find(isSubject)?.last_heard_ms;
+  return h("dl", {}, heardMS !== undefined && fact("Last heard", `${duration(heardMS)} ago`),
+    waiter(state.waiters[0], state), tree && await waiterAbove(tree), otherStops(state, isSubject));
+};
+
+// waiterAbove reads the tree's own queue, because only that has all blockers of its request.
+async function waiterAbove(tree) {
+  const state = await readState({ ref: tree.ref }).catch(() => null);
+  const wait = state?.waiters.find(({ request }) => request === tree.request);
+  return waiter(wait ?? tree, state ?? { holders: [], waiters: [] }, [" for the tree ", lockLink(tree)]);
 }
 
-// otherObstacles lists the freezes, holds and tree requests of a lock's state, except the one that a dialog is about.
-export function otherObstacles(state, isSubject) {
+// A waiter with a limit needs only one holder of the name to go, so those are not listed as if it needed all.
+function waiter(wait, state, where) {
+  if (!wait) return false;
+  const hasSlots = wait.limit > 1, stops = stoppedBy(wait);
+  return fact("Waiting", holder(wait), where, !where && state.waiter_count > 1 && `, and ${state.waiter_count - 1} more`,
+    stops.length > 0 && h("div", {}, h("b", { class: "warn" }, "▲ ", stops)),
+    sub(joined(hasSlots && `wants one of ${wait.limit} slots`,
+      behind(wait, state, (isElsewhere) => isElsewhere || !hasSlots),
+      wait.hidden && "also wants locks that you may not read")));
+}
+
+function otherStops(state, isSubject) {
   const others = (records = []) => records.filter((record) => !isSubject(record));
   const at = ({ ref = state.ref }) => ref !== state.ref && [" on ", lockLink({ ref })];
   const lines = [
     ...others(state.freezes).map((freeze) => h("b", { class: "warn" }, "the freeze of ", lockLink(freeze))),
     ...others([...state.holders, ...(state.covered_by ?? [])])
       .map((hold) => [hasEnded(hold) ? blockedUntil(hold) : ["the hold of ", holder(hold)], at(hold)]),
-    ...others(state.waiting_above).map((wait) => ["the request of ", holder(wait), " for the tree ", lockLink(wait)]),
   ];
   return lines.length > 0 && fact("Also there", lines.slice(0, maxBlockers).map((line) => h("div", {}, line)),
     lines.length > maxBlockers && sub("and others"));

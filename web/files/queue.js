@@ -6,7 +6,7 @@ import { h } from "./dom.js";
 import {
   brokenBy, details, duration, joined, linked, number, passes, path, program, sameRun, separated, sub, text, time,
 } from "./format.js";
-import { behind, frozenBy } from "./obstacles.js";
+import { behind, stoppedBy } from "./obstacles.js";
 
 // The names of a pool cost a request for each waiter, so only the first maxPools waiters get them.
 const maxPools = 5, maxPoolNames = 8;
@@ -21,7 +21,7 @@ export async function queue(state, consistency, action) {
       sub(details(wait, linked(wait.reason), ...wishes(wait))),
       wait.promoted_by && h("div", { class: "sub warn" }, "promoted", brokenBy(wait.promoted_by)),
       wait.any && sub(wait.where ? ["waits for ", selector(wait, "it")] : pool(wait, pools.get(wait))),
-      wait.frozen_by && h("div", { class: "sub warn" }, frozenBy(wait)),
+      h("div", { class: "sub warn" }, stoppedBy(wait)),
       wait.parked && h("div", { class: "sub warn" },
         `parked: fewer than ${wait.any} of its names are in service, so others may pass it`),
       sameRun(wait),

@@ -1,7 +1,6 @@
 // The devices: which are free, in use or out of service, and their one queue. They come from the node's own table.
 
 import { address, linkToLock } from "./address.js";
-import { get } from "./api.js";
 import { askToBreak, askToLift, isLiftable } from "./break.js";
 import { h } from "./dom.js";
 import {
@@ -77,8 +76,7 @@ function actions({ ref, state, may, freezes = [] }, hold, { level }, access) {
   const name = { ref }, mayBreak = may === "break", mayLock = mayBreak || may === "lock";
   const persistent = hold?.ref === ref && hold.run_id && !hold.session && hold;
   const isOwn = persistent && mayRelease(hold, access), freeze = freezes.find((other) => other.ref === ref);
-  const takeAway = async () =>
-    askToBreak(name, hold, { state: await get("locks", name), level, reason: "back in service" });
+  const takeAway = () => askToBreak(name, hold, { level, reason: "back in service" });
   const bringBack = isOwn ? button("Release", () => askToRelease(name, hold))
     : persistent && mayBreak && (isLiftable(hold)
       ? button("Release", () => askToLift(name, hold, "back in service")) : button("Break", takeAway));

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -98,9 +99,10 @@ func TestASignOutNeedsNoNode(t *testing.T) {
 	c, b := newCluster(t), newBrowser(t)
 	b.open(c.link(c.Nodes[0], c.user("anna", "read *")))
 	b.sees("#user", "^anna")
-	c.Nodes[0].Kill()
+	c.Nodes[0].Signal(syscall.SIGSTOP)
 	b.click("#user button")
 	b.sees("#login", "This browser is signed out")
+	c.Nodes[0].Kill()
 	c.StartAll()
 	run(b, chromedp.Reload())
 	b.sees("body", "^lockd Sign in")

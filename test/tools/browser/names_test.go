@@ -89,7 +89,7 @@ func TestMovingAnEndSaysWhatIsLost(t *testing.T) {
 	b.look("freeze-shortened")
 	n.post("/v1/freezes/set", `{"ref":"prod","id":"f","reason":"audit"}`)
 	b.press(kb.Enter)
-	b.sees("#action-error", "was changed meanwhile")
+	b.sees("#action-error", "has changed since the dialog opened")
 	b.press(kb.Escape)
 	b.sees(".freeze", "Reason audit .* Ends when it is removed")
 

@@ -76,12 +76,14 @@ func TestFiltersFindWhatThePageAndLockctlShow(t *testing.T) {
 	for _, c := range [][2]string{
 		{"", "lab/dev-2 lab/dev-10"}, {"os=android,ports~=usb", "lab/dev-10"}, {"hw=iPhone15,2", "lab/dev-2"},
 		{"model=Galaxy S24", "lab/dev-10"}, {"note=a,,b=c", "lab/dev-2"}, {"os=android model=Galaxy S24", "lab/dev-10"},
-		{"dev-2 os=android, model!=Galaxy S24", "lab/dev-2"}, {"os=ios", ""},
+		{"dev-2 os=android, model!=Galaxy S24", "lab/dev-2"}, {"os=", "lab/dev-2 lab/dev-10"}, {"os=ios", ""},
 	} {
 		b.show("view=resources&search=" + url.QueryEscape(c[0]))
 		b.sees("#list .name", "^"+c[1]+"$")
 	}
 	b.sees("#list", "^With os=ios No device")
+	b.show("view=resources&search=" + url.QueryEscape("ports~=usb hdmi"))
+	b.sees("#health, #list", "· live .*a condition for each word")
 
 	n.lose("lost")
 	n.start("job-10", "r1", "")

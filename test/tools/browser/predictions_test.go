@@ -50,7 +50,34 @@ func TestADialogSaysWhatIsInTheWayAndPredictsNoGrant(t *testing.T) {
 	n.start("m/a", "holder", "")
 	n.start("m", "tree", `,"scope":"tree"`)
 	n.post("/v1/freezes/set", `{"ref":"m/c","reason":"audit"}`)
-	b.reads("m/c", "Unfreeze …", "Also there the request of ci on runner-3 for the tree m", prediction)
+	b.reads("m/c", "Unfreeze …", "Waiting ci on runner-3 for the tree m .*behind holder at m/a", prediction)
+}
+
+func TestADialogNamesWhatAWaiterWaitsForElsewhere(t *testing.T) {
+	n, b := newPastNode(t, 0), newBrowser(t)
+	b.open(n.url)
+	queue := func(run, fields string) {
+		n.post("/v1/locks/acquire", `{"run_id":%q,"ttl":"1h","wait":"1h","poll":"0s",%s}`, run, fields)
+	}
+	n.start("slots", "a", `,"limit":2`)
+	n.start("slots", "b", `,"limit":2`)
+	n.start("other", "c", "")
+	queue("both", `"limit":2,"refs":[{"ref":"slots"},{"ref":"other"}]`)
+	b.reads("slots", "Break …", "wants one of 2 slots · behind c at other", "Next")
+
+	n.start("t/db", "db", "")
+	n.post("/v1/freezes/set", `{"ref":"t/mail","reason":"audit"}`)
+	n.start("t", "tree", `,"scope":"tree"`)
+	b.reads("t/db", "Break …", "for the tree t ▲ waits for the freeze of t/mail", "Next")
+
+	n.start("cron", "done", `,"min_hold":"1h"`).finish("")
+	n.start("two", "holder", "")
+	queue("pair", `"refs":[{"ref":"two"},{"ref":"cron"}]`)
+	b.reads("two", "Break …", "waits for what is blocked: cron", "Next")
+	b.clickOn("Break …")
+	b.sees("dialog", "Break this hold of two")
+	n.post("/v1/freezes/set", `{"ref":"two","reason":"late"}`)
+	b.sees("dialog", "waits for the freeze of two")
 }
 
 func TestAWaiterLinksTheLockThatBlocksIt(t *testing.T) {

@@ -96,6 +96,12 @@ func (t *tableReader) waiters(waiters []gate.QueuedRequest) []api.Wait {
 			wait.BlockedAt = w.At
 			t.size += len(strings.Join(w.At, ""))
 		}
+		for _, closed := range w.Closed {
+			if closed != w.Name.Text {
+				wait.BlockedNames = append(wait.BlockedNames, closed)
+				t.size += len(closed)
+			}
+		}
 		if w.Request.Any > 0 && wait.Where == nil {
 			wait.PoolSize = len(w.Request.Wants)
 		}
