@@ -2526,7 +2526,7 @@ components:
         more_blockers: {$ref: '#/components/schemas/MoreBlockers'}
         frozen_by: {$ref: '#/components/schemas/FrozenBy'}
         blocked_at: {type: array, items: {type: string}, description: 'The reference at which each run in blocked_by is in the way. Absent if that is this one for all'}
-        blocked_names: {type: array, items: {type: string}, description: The first other references in its way that stay blocked after their holds have ended}
+        blocked_refs: {type: array, items: {type: string}, description: The first other references in its way that stay blocked after their holds have ended}
         client: {$ref: '#/components/schemas/ClientInfo'}
         promoted_by: {$ref: '#/components/schemas/BrokenBy'}
     SameRun: {type: boolean, description: 'The same run is at work elsewhere: another client holds or waits for the name with this run id (rule 32)'}

@@ -141,12 +141,12 @@ type Wait struct {
 	Position uint32 `json:"position"`
 	WaitedMS int64  `json:"waited_ms"`
 	Blockers
-	// BlockedAt has the reference at which each run of BlockedBy is in the way. It is absent if that is this one for all.
+	// BlockedAt has the reference at which each run of BlockedBy is in the way. It is absent if all are here.
 	BlockedAt []string `json:"blocked_at,omitzero"`
-	// BlockedNames has the first other references in its way that stay blocked after their holds have ended.
-	BlockedNames []string `json:"blocked_names,omitzero"`
-	Reason       string   `json:"reason,omitzero"`
-	Client       Client   `json:"client"`
+	// BlockedRefs has the first other references in its way that stay blocked after their holds have ended.
+	BlockedRefs []string `json:"blocked_refs,omitzero"`
+	Reason      string   `json:"reason,omitzero"`
+	Client      Client   `json:"client"`
 	// Request is the request's number, by which a break removes it.
 	Request uint64 `json:"request,omitzero"`
 	Attributes

@@ -53,11 +53,13 @@ func sampleAccessOps(t testing.TB) map[string]*access.Command {
 		"remove_user":  {Caller: root, Op: &access.RemoveUser{Name: "ci"}},
 		"close":        {Caller: root, Op: &access.CloseAccess{}},
 
-		"level6_add_user":     {Op: &access.AddUser{Name: "ci", Token: sampleToken(1), Until: 1 << 40}},
-		"level6_rotate_token": {Op: &access.RotateToken{Name: "ci", Token: sampleToken(2), Until: 1 << 40, Forever: true}},
-		"level6_expire":       {Op: &access.ExpireTokens{Tokens: []access.Token{{User: "ci#1", Serial: 2}, {User: "a#2"}}}},
-		"level6_use":          {Op: &access.NoteUse{Tokens: []access.Token{{User: "ci#1", Serial: 2}}}},
-		"level6_sign_out":     {Op: &access.SignOut{User: "ci#1", SignIn: 1 << 40}},
+		"level6_add_user": {Op: &access.AddUser{Name: "ci", Token: sampleToken(1), Until: 1 << 40}},
+		"level6_rotate_token": {
+			Op: &access.RotateToken{Name: "ci", Token: sampleToken(2), Until: 1 << 40, Forever: true},
+		},
+		"level6_expire":   {Op: &access.ExpireTokens{Tokens: []access.Token{{User: "ci#1", Serial: 2}, {User: "a#2"}}}},
+		"level6_use":      {Op: &access.NoteUse{Tokens: []access.Token{{User: "ci#1", Serial: 2}}}},
+		"level6_sign_out": {Op: &access.SignOut{User: "ci#1", SignIn: 1 << 40}},
 	}
 }
 

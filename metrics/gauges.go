@@ -99,7 +99,8 @@ func (g *Gauges) collectTable(to collection) {
 	now := gate.Wall(g.Node.Now().UnixMilli())
 	collectResources(to, countResources(view, groups, now), now)
 	to.gauge("lockd_token_expiry_timestamp_seconds", g.nextTokenExpiry(now),
-		"When the next API token that is in use expires, or +Inf. An expiry counts for one more day. Worry a week before.")
+		"When the next API token that is in use expires, or +Inf. An expiry counts for one more day. "+
+			"Worry a week before.")
 	age := func(at gate.Wall) float64 { return ageSeconds(at, now) }
 	to.gauge("lockd_table_highest_token", float64(view.Counters().Token), "The highest token granted.")
 	to.gauge("lockd_backup_timestamp_seconds", float64(view.Counters().BackupAt/1000), "When the last backup was saved, or 0. Worry if it is older than you can afford to lose.")

@@ -57,7 +57,8 @@ rules and the same file changes nothing, and succeeds.
 			if isAdded, err := a.isAdded(ctx, r, ask); isAdded || err != nil {
 				return err
 			}
-			_, err = a.writeCredentials(ctx, r, func() (*api.Credentials, error) { return r.cluster.UserAddWith(ctx, ask) })
+			add := func() (*api.Credentials, error) { return r.cluster.UserAddWith(ctx, ask) }
+			_, err = a.writeCredentials(ctx, r, add)
 			return err
 		}),
 	}
@@ -121,7 +122,8 @@ func (a *app) rotate(ctx context.Context, r *request) error {
 
 func (a *app) userList() *cli.Command {
 	return &cli.Command{
-		Name: "list", Usage: "list the users with their rules and the dates of their tokens", Description: "  sudo lockctl user list",
+		Name: "list", Usage: "list the users with their rules and the dates of their tokens",
+		Description: "  sudo lockctl user list",
 		Action: a.request(0, 0, func(ctx context.Context, r *request) error {
 			got, err := r.cluster.UserList(ctx)
 			if err != nil {

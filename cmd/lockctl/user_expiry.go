@@ -90,7 +90,8 @@ func (a *app) sayFormerTokens(ctx context.Context, r *request) {
 	if err != nil {
 		return
 	}
-	users := slices.DeleteFunc(list.Users, func(u api.User) bool { return !u.FormerToken || u.Former.ExpiresAt.IsZero() })
+	hasNone := func(u api.User) bool { return !u.FormerToken || u.Former.ExpiresAt.IsZero() }
+	users := slices.DeleteFunc(list.Users, hasNone)
 	if len(users) > 0 {
 		a.out.Say("the former tokens of these users expire within a week, so give their clients the newest file: %s",
 			render.JoinFunc(users, ", ", func(u api.User) string { return u.Name }))

@@ -47,7 +47,8 @@ func (a *app) leftBy(ctx context.Context, r *request, user string) (text string,
 	var lines []string
 	for _, f := range freezes.Freezes {
 		if f.User == user {
-			lines = append(lines, render.Suggestion(describeLeft("freeze of", f.Ref, f.Reason), advice.UnfreezeCommand(f)))
+			what := describeLeft("freeze of", f.Ref, f.Reason)
+			lines = append(lines, render.Suggestion(what, advice.UnfreezeCommand(f)))
 		}
 	}
 	for _, kind := range []locks.Kind{locks.Key, locks.Reference} {

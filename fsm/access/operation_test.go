@@ -162,7 +162,8 @@ func TestOnlyAnAdminWithAValidTokenChangesUsers(t *testing.T) {
 	for caller, want := range map[gate.Caller]Code{
 		{}: Unauthenticated, {User: ann}: Unauthenticated, {User: r.ByName("ci").ID()}: Forbidden, {User: ann, Serial: 1}: Accepted,
 	} {
-		if _, got := r.Apply(&Command{Caller: caller, Op: &RemoveUser{Name: "ci"}}, Moment{Level: 5}); got.Code != want {
+		_, got := r.Apply(&Command{Caller: caller, Op: &RemoveUser{Name: "ci"}}, Moment{Level: 5})
+		if got.Code != want {
 			t.Errorf("%v: code %d, want %d", caller, got.Code, want)
 		}
 	}

@@ -169,7 +169,8 @@ func staysAtItsNodeAsAStandby(x *trial) {
 	lock.Options = options{"wait": 0.5}
 	acquiresAtLeader := func() string {
 		_, metrics := leader.Get("/metrics")
-		return fmt.Sprintf("%s", regexp.MustCompile(`lockd_http_requests_total{route="[^"]*/acquire".*`).FindAll(metrics, -1))
+		counters := regexp.MustCompile(`lockd_http_requests_total{route="[^"]*/acquire".*`)
+		return fmt.Sprint(counters.FindAllString(string(metrics), -1))
 	}
 	before := acquiresAtLeader()
 	for range tries {

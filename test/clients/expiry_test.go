@@ -21,7 +21,8 @@ func saysThatItsTokenHasExpired(x *trial) {
 	d := x.console()
 	d.do(step{Do: "lock", Lock: "held", Config: options{"ttl": 6}}).want("held .*")
 	x.occupy("other")
-	d.do(step{Do: "lock", Lock: "waits", Names: []any{"other"}}).want("(refused|lost|unavailable) .*the token expired at .*")
+	d.do(step{Do: "lock", Lock: "waits", Names: []any{"other"}})
+	d.want("(refused|lost|unavailable) .*the token expired at .*")
 	x.await(0, 0)
 	d.do(step{Do: "check", Lock: "held"}).want("lost .*the token expired at .*")
 }

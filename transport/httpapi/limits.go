@@ -72,9 +72,9 @@ const (
 	maxLoggedHostBytes = 253
 	// loginCodeLasts is how long the code in a link to the web page works.
 	loginCodeLasts = time.Minute
-	// accessCheckInterval is how often a stream with a token counts as a use, and looks whether its sign-in has expired.
+	// accessCheckInterval is how often a stream counts as a use of its token, and checks its sign-in.
 	accessCheckInterval = time.Minute
-	// maxExpiringTokens bounds the tokens that the status lists, and tokenWarning is how long before its end one is listed.
+	// maxExpiringTokens bounds the tokens that the status lists from tokenWarning before their end.
 	maxExpiringTokens = 20
 	tokenWarning      = 7 * 24 * time.Hour
 	// maxTokenLife bounds the time after which a token may be set to expire.

@@ -70,15 +70,15 @@ func (h *loginHandler) logout(x *exchange, _ *request) *api.Problem {
 	}
 	h.auth.signedOut.Add(ticket, h.auth.now())
 	if h.auth.Node.Level() < access.LifeLevel {
-		return x.done("signed out at this node; other nodes accept a copy of the sign-in until `lockctl upgrade finish`")
+		return x.done("signed out at this node; the others accept a copy until `lockctl upgrade finish`")
 	}
 	if p := h.auth.catchUp(x); p != nil {
 		return p
 	}
 	if !h.auth.Node.Users().IsSignedOut(ticket.Token.User, ticket.ID()) {
 		op := &access.SignOut{User: ticket.Token.User, SignIn: ticket.ID()}
-		_, err := h.auth.Node.ChangeUsers(x.r.Context(), &access.Command{Caller: gate.Caller{User: access.Root}, Op: op})
-		if err != nil {
+		cmd := &access.Command{Caller: gate.Caller{User: access.Root}, Op: op}
+		if _, err := h.auth.Node.ChangeUsers(x.r.Context(), cmd); err != nil {
 			return operation.NodeProblem(err, nil)
 		}
 		_ = h.auth.Node.CatchUp(x.r.Context()) // so that the next request here is refused; it soon is anyway
@@ -126,7 +126,9 @@ type loginCode struct {
 func (l *loginCodes) issue(token access.Token, now time.Time) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	maps.DeleteFunc(l.codes, func(_ string, c loginCode) bool { return c.token.User == token.User || now.After(c.until) })
+	maps.DeleteFunc(l.codes, func(_ string, c loginCode) bool {
+		return c.token.User == token.User || now.After(c.until)
+	})
 	code := rand.Text()
 	l.codes[code] = loginCode{token, now.Add(loginCodeLasts)}
 	return code

@@ -174,7 +174,8 @@ func (n levelled) Level() uint32 { return *n.level }
 
 func TestBelowLevel6ASignInEndsAtItsNodeOrWithTheUpgrade(t *testing.T) {
 	level := uint32(5)
-	withWrappedNode(t, func(n *cluster.Node) httpapi.Node { return levelled{n, &level} }, func(_ *testing.T, h *harness) {
+	wrap := func(n *cluster.Node) httpapi.Node { return levelled{n, &level} }
+	withWrappedNode(t, wrap, func(_ *testing.T, h *harness) {
 		ann := h.with(h.post("/v1/users", `{"name":"ann","allow":[]}`))
 		left, stays := h.signInAs(ann), h.signInAs(ann)
 		left.signOut().is(200).shows("upgrade finish")

@@ -24,8 +24,9 @@ export function link(changes) {
 }
 
 // linkToView drops the search, which would hide most of the other view.
-export const linkToView = (view, changes) =>
-  link({ view, search: "", all: "", older: "", group: "", state: "", skip: "", of: "", ofkey: "", until: "", ...changes });
+export const linkToView = (view, changes) => link({
+  view, search: "", all: "", older: "", group: "", state: "", skip: "", of: "", ofkey: "", until: "", ...changes,
+});
 
 export const linkToTimeline = ({ key, ref }, search) =>
   link({ view: "timeline", of: ref, ofkey: key, search, skip: "", key: "", ref: "" });

@@ -67,7 +67,8 @@ export async function cluster(status) {
   });
   const nodes = [
     h("h1", {}, quorum(status).words),
-    sub(status.leader ? `${status.leader.id} leads in term ${status.term}. ` : "No leader is known. ", `As ${status.node} sees it`, since && [", which has run since ", time(since)], "."),
+    sub(status.leader ? `${status.leader.id} leads in term ${status.term}. ` : "No leader is known. ",
+      `As ${status.node} sees it`, since && [", which has run since ", time(since)], "."),
     h("h2", {}, "Nodes"),
     h("div", { class: "wide" }, table("Nodes",
       ["Node", "Role", "Lag", "Disk free", "Fsync", "Round trip", "Version", "Clients", "Peers"], [],

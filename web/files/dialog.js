@@ -47,8 +47,8 @@ export async function ask({ title, facts, situation, fields, confirm, isDangerou
   if (situation) followSituation(situation, () => dialog.open && form.onsubmit === submit);
 }
 
-const read = (situation) =>
-  situation().catch((error) => h("p", { class: "warn" }, "What else is in the way cannot be read. ", path(error.message)));
+const read = (situation) => situation()
+  .catch((error) => h("p", { class: "warn" }, "What else is in the way cannot be read. ", path(error.message)));
 
 async function followSituation(situation, isShown) {
   while (isShown()) {

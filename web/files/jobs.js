@@ -14,13 +14,15 @@ import { failuresInBrief, withoutZeros } from "./record.js";
 // Each duration costs a request, so the page reads a few at a time and remembers them.
 const parallelReads = 5, maxPages = 5, rememberMS = 3600000;
 
+const isOutOfService = (job) => job.state === "out_of_service";
+
 // A job is in the first state that applies. The rare ones keep a job that is not known to be well from being "ok".
 const states = [
   { name: "overdue", sign: "▲", colour: "bad", applies: (job) => job.overdue },
   { name: "failing", sign: "▲", colour: "bad", applies: (job) => job.failing },
   { name: "running", sign: "►", colour: "running", applies: (job) => job.holders.some((hold) => isRun(hold, job)) },
   { name: "failed", sign: "▲", colour: "warn", isRare: true, applies: (job) => job.failures > 0 },
-  { name: "out of service", sign: "■", colour: "warn", isRare: true, applies: (job) => job.state === "out_of_service" },
+  { name: "out of service", sign: "■", colour: "warn", isRare: true, applies: isOutOfService },
   { name: "cancelled", sign: "■", colour: "warn", isRare: true, applies: (job) => job.cancelled_at },
   { name: "new", sign: "○", colour: "muted", isRare: true, applies: (job) => !job.succeeded_at },
   { name: "ok", sign: "●", colour: "good", applies: () => true },
@@ -69,7 +71,8 @@ export async function jobs(access) {
 }
 
 const empty = (filter) => h("div", { class: "empty" },
-  h("h2", {}, filter ? ["No monitored job that you may read matches “", path(filter), "”"] : "No job that you may read is monitored"),
+  h("h2", {}, filter ? ["No monitored job that you may read matches “", path(filter), "”"]
+    : "No job that you may read is monitored"),
   h("p", {}, "lockd notices a missed run only if you tell it how often the job must succeed:"),
   commands("lockctl resource set jobs/backup --expect 26h"));
 

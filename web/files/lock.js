@@ -42,7 +42,8 @@ export async function lock(name, status, access) {
   const frozenBelow = below?.freezes?.filter((freeze) => freeze.ref.startsWith(`${state.ref}/`)) ?? [];
   const isTree = state.holders.some((hold) => hold.scope === "tree");
   const unknown = await unknownWarning(state, endings, references);
-  const idle = consistency ? "not known to be held" : unknown ? "unknown" : group?.jobs[0]?.ref === nameText(state) ? "not running" : "free";
+  const free = group?.jobs[0]?.ref === nameText(state) ? "not running" : "free";
+  const idle = consistency ? "not known to be held" : unknown ? "unknown" : free;
   const holdActions = (hold) => [
     !consistency && mayRelease(hold, access) && button("primary", "Release …", () => askToRelease(name, hold)),
     mayLock && mayRelease(hold, access) && button("plain", "Change expiry …", () => askToExtend(name, hold)),

@@ -53,7 +53,8 @@ export function recentLosses(recent) {
   const search = address().get("search");
   return recent.list.length > 0 && [
     h("h2", {}, search ? "Expired or broken" : "Expired or broken in the last hour"), lossTable(firstLosses(recent)),
-    h("p", { class: "pages sub" }, omittedLosses(recent), h("a", { href: linkToView("losses", { search }) }, "List all")),
+    h("p", { class: "pages sub" }, omittedLosses(recent),
+      h("a", { href: linkToView("losses", { search }) }, "List all")),
   ];
 }
 

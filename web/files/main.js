@@ -5,7 +5,7 @@ import { forgetPageKey, get, keepPageKey, send } from "./api.js";
 import { attention, troubledResources } from "./attention.js";
 import { cluster, linkToNode, nodesDown, quorum, withoutLeader } from "./cluster.js";
 import { byID, h, update } from "./dom.js";
-import { joined, nameText, path, plainPath, time } from "./format.js";
+import { joined, nameText, plainPath, time } from "./format.js";
 import { askToFreeze } from "./freeze.js";
 import { askToHold, mayBreakSome, mayHoldSomeTree } from "./hold.js";
 import { jobs } from "./jobs.js";
@@ -13,6 +13,7 @@ import { list, orders, readList } from "./list.js";
 import { follow } from "./live.js";
 import { lock, title } from "./lock.js";
 import { losses, readRecent, recentLosses } from "./losses.js";
+import { clearParts, fillPart } from "./parts.js";
 import { forgetAll } from "./readers.js";
 import { resources } from "./resources.js";
 
@@ -32,8 +33,8 @@ const state = {
   // round numbers the rounds of reading. Only the latest may change the page.
   round: 0, isReading: false, hasChanged: false, endedAt: 0, timer: 0,
   isStreaming: null,
-  // subjects has the subjectOf each part that shows something, and view the name of the view in the list.
-  subjects: {}, view: null,
+  // view is the name of the view in the list.
+  view: null,
 };
 
 function schedule() {
@@ -53,11 +54,7 @@ async function refresh() {
   const round = ++state.round;
   clearTimeout(state.timer);
   Object.assign(state, { isReading: true, hasChanged: false });
-  const show = (id, view) => {
-    if (round === state.round) update(id, view);
-    return round === state.round;
-  };
-  const results = await Promise.allSettled(readViews(show));
+  const results = await Promise.allSettled(readViews(() => round === state.round));
   if (round !== state.round) return;
   const failure = results.find((result) => result.reason)?.reason;
   const readAt = failure ? state.readAt : Date.now();
@@ -68,26 +65,9 @@ async function refresh() {
   schedule();
 }
 
-// subjectOf identifies what the address asks a part of the page to show.
-const subjectOf = (id) => (id === "lock"
-  ? JSON.stringify([chosenName(), address().get("after")]) : link({ key: "", ref: "", after: "" }));
-
-// readViews returns a promise for each part of the page, so that a slow one delays no other. If a part cannot be read,
-// it keeps its old content only if that is about the same subject.
-function readViews(show) {
-  const fill = async (id, view) => {
-    const subject = subjectOf(id);
-    try {
-      if (show(id, await view)) state.subjects[id] = subject;
-    } catch (error) {
-      const isRefused = ["forbidden", "invalid_request"].includes(error.code) || id === "lock" && state.status?.catching_up;
-      const name = id === "lock" && chosenName(), why = isRefused ? path(error.message) : "This cannot be loaded.";
-      const notice = ["list", "lock", "cluster"].includes(id) && [name && title(name), h("p", { class: "notice" }, why)];
-      if ((isRefused || state.subjects[id] !== subject) && show(id, notice)) state.subjects[id] = null;
-      if (isRefused) return; // the address is at fault, and the node is well
-      throw error;
-    }
-  };
+// readViews returns a promise for each part of the page, so that a slow one delays no other.
+function readViews(isLatest) {
+  const fill = (id, view) => fillPart(id, view, isLatest);
   const status = get("status").then((answer) => {
     state.status = answer;
     showHeader();
@@ -96,17 +76,22 @@ function readViews(show) {
   if (address().get("view") === "cluster") return [access, fill("cluster", status.then(() => cluster(state.status)))];
   const known = state.status && state.access ? Promise.resolve() : Promise.all([status, access]);
   const name = chosenName();
-  const parts = [status, access, known, name && fill("lock", known.then(() => lock(name, state.status, state.access)))];
+  const parts = [status, access, known, name && fill("lock", known.then(() => lockView(name)))];
   const other = new Map([
     ["losses", losses], ["resources", () => resources(state.status, state.access)], ["jobs", () => jobs(state.access)],
-    ["timeline", () => timeline((view) => show("list", view))],
+    ["timeline", () => timeline((view) => isLatest() && update("list", view))],
   ]).get(address().get("view"));
-  if (other) return [...parts, fill("list", known.then(other)), fill("recent", false), fill("attention", aboveResources())];
+  if (other) {
+    return [...parts, fill("list", known.then(other)), fill("recent", false), fill("attention", aboveResources())];
+  }
   const page = readList(), recent = readRecent(), isSearch = address().has("search");
   return [...parts,
     fill("list", page.then((names) => list(names, state.access))), fill("recent", recent.then(recentLosses)),
     fill("attention", Promise.all([page, recent]).then((both) => !isSearch && attention(...both)))];
 }
+
+const lockView = (name) => (state.status.catching_up
+  ? [title(name), h("p", {}, "This node does not know the locks yet.")] : lock(name, state.status, state.access));
 
 // aboveResources names the overdue and failing resources, which may be on any page of their list.
 async function aboveResources() {
@@ -186,17 +171,14 @@ async function navigate() {
   const search = address().get("search") ?? "";
   if (byID("search").value.trim() !== search) byID("search").value = search;
   if (view !== state.view) { // the last view must not stand under this tab while the node is slow
-    for (const id of ["attention", "list", "recent"]) {
-      update(id);
-      state.subjects[id] = null;
-    }
+    clearParts("attention", "list", "recent");
     state.view = view;
   }
   const wasInPanel = panel.contains(document.activeElement);
   showOnly(isCluster ? ["cluster"] : ["locks", name && "lock"]);
   if (name && panel.dataset.name !== JSON.stringify(name)) {
+    clearParts("lock");
     update("lock", title(name));
-    state.subjects.lock = null;
     panel.focus();
   }
   if (!name && wasInPanel) document.querySelector(".chosen .name")?.focus();
@@ -209,8 +191,8 @@ function showOnly(ids) {
 }
 
 async function askToSignIn(why) {
-  Object.assign(state, { mustSignIn: true, access: null, subjects: {}, round: state.round + 1 });
-  for (const id of ["views", "health", "user", "banner", "attention", "list", "recent", "lock", "cluster"]) update(id);
+  Object.assign(state, { mustSignIn: true, access: null, round: state.round + 1 });
+  clearParts("views", "health", "user", "banner", "attention", "list", "recent", "lock", "cluster");
   byID("action").close();
   update("login-error", why);
   showOnly(["login"]);

@@ -17,9 +17,9 @@ const lockLinks = (refs) => separated(", ", refs.map((ref) => lockLink({ ref }))
 export const withoutStandIn = (state) => ({ ...state, covered_by: state.covered_by?.filter((hold) => !hold.freeze) });
 
 // stoppedBy names the freezes and the other blocked names for which a waiter waits.
-export const stoppedBy = ({ frozen_by, blocked_names, any }) => joined(
+export const stoppedBy = ({ frozen_by, blocked_refs, any }) => joined(
   frozen_by && [any ? "skips what is frozen: " : "waits for the freeze of ", lockLinks(frozen_by)],
-  blocked_names && [any ? "skips what is blocked: " : "waits for what is blocked: ", lockLinks(blocked_names)]);
+  blocked_refs && [any ? "skips what is blocked: " : "waits for what is blocked: ", lockLinks(blocked_refs)]);
 
 // behind names the first blockers of a waiter, and links the other locks at which they are. It names them by program
 // if the state of the lock has them, and else by run id.
@@ -58,7 +58,8 @@ async function waiterAbove(tree) {
 function waiter(wait, state, where) {
   if (!wait) return false;
   const hasSlots = wait.limit > 1, stops = stoppedBy(wait);
-  return fact("Waiting", holder(wait), where, !where && state.waiter_count > 1 && `, and ${state.waiter_count - 1} more`,
+  return fact("Waiting", holder(wait), where,
+    !where && state.waiter_count > 1 && `, and ${state.waiter_count - 1} more`,
     stops.length > 0 && h("div", {}, h("b", { class: "warn" }, "▲ ", stops)),
     sub(joined(hasSlots && `wants one of ${wait.limit} slots`,
       behind(wait, state, (isElsewhere) => isElsewhere || !hasSlots),

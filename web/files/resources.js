@@ -36,7 +36,8 @@ export async function resources(status, access) {
   if (devices.length + queue.length === 0) return [head, empty(search || group)];
   const byTile = { ...Object.groupBy(devices, stateOf), failing: devices.filter((device) => device.failing) };
   const { shown, links } = pageOf(Object.hasOwn(tiles, state) ? byTile[state] ?? [] : devices);
-  const shownTiles = Object.entries(tiles).filter(([id]) => !rareTiles.includes(id) || byTile[id]?.length || state === id);
+  const shownTiles = Object.entries(tiles)
+    .filter(([id]) => !rareTiles.includes(id) || byTile[id]?.length || state === id);
   return [
     head,
     h("div", { class: "tiles states" }, shownTiles.map(([id, label]) => stateTile(id, label, id, byTile[id]?.length)),
@@ -81,8 +82,10 @@ function actions({ ref, state, may, freezes = [] }, hold, { level }, access) {
     : persistent && mayBreak && (isLiftable(hold)
       ? button("Release", () => askToLift(name, hold, "back in service")) : button("Break", takeAway));
   const borrow = mayLock && !isOwn && state !== "out_of_service" && button("Borrow", () => askToBorrow(name));
-  const freezing = freeze ? button("Unfreeze", () => askToUnfreeze(freeze)) : button("Freeze", () => askToFreezeDevice(name));
-  return separated(" ", [borrow, bringBack, mayBreak ? freezing : mayLock && !freeze && takeOut(name, persistent, isOwn)]);
+  const freezing = mayBreak && (freeze
+    ? button("Unfreeze", () => askToUnfreeze(freeze)) : button("Freeze", () => askToFreezeDevice(name)));
+  const holding = may === "lock" && !freeze && takeOut(name, persistent, isOwn);
+  return separated(" ", [borrow, bringBack, freezing, holding]);
 }
 
 // takeOut is for a user who cannot freeze. hold is the persistent one on the resource, if it has one.

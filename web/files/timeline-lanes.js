@@ -31,8 +31,8 @@ export function lanesOf(spans, resources, { from, to }) {
 
 const ancestors = (name) => [...name.matchAll(/\//g)].map(({ index }) => name.slice(0, index));
 
-// lanesMatching returns the lanes that pass a view's filter. As in lockctl history, it adds the spans on the trees above
-// them, and above the names that were asked for. Their lanes have isAbove.
+// lanesMatching returns the lanes that pass a view's filter. As in lockctl history, it adds the spans on the trees
+// above them, and above the names that were asked for. Their lanes have isAbove.
 export function lanesMatching(lanes, { name, where, words }) {
   const above = new Set(ancestors(name.ref ?? ""));
   const passes = (lane) => !above.has(lane.name) && (lane.resource || where.length === 0) &&

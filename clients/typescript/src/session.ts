@@ -202,7 +202,8 @@ class Keeper {
       }
     } catch (error) { // the next round tries again, until the leases are over
       if (isRefused(error, "unauthenticated")) {
-        for (const session of this.sessions) session.denial = `its keepalives were refused as ${(error as Error).message}`;
+        const denial = `its keepalives were refused as ${(error as Error).message}`;
+        for (const session of this.sessions) session.denial = denial;
       }
     }
     this.#nextAt = now() + timingBase(this.#ttlMs) / 20;

@@ -70,7 +70,8 @@ func TestASignInWorksAtEveryNodeUntilItsSignOut(t *testing.T) {
 	b.sees("#user", "^anna")
 	b.sees("#health", "live")
 	for _, n := range c.Nodes {
-		if alone, both := l.replay(t, n, "Cookie"), l.replay(t, n, "Cookie", api.HeaderPageKey); alone != 401 || both != 200 {
+		alone, both := l.replay(t, n, "Cookie"), l.replay(t, n, "Cookie", api.HeaderPageKey)
+		if alone != 401 || both != 200 {
 			t.Errorf("the cookie alone gets %d, and with its key %d", alone, both)
 		}
 	}

@@ -16,7 +16,9 @@ func TestANameThatMayNotBeReadIsNotQuiet(t *testing.T) {
 	c, b := newCluster(t), newBrowser(t)
 	c.acquire("secret/db", "b", "runner", "deploy", "")
 	b.signIn(c, "anna", "read prod", "")
-	for _, view := range []string{"timeline&of=secret/db", "timeline&of=secret", "resources&group=secret", "jobs&group=secret"} {
+	for _, view := range []string{
+		"timeline&of=secret/db", "timeline&of=secret", "resources&group=secret", "jobs&group=secret",
+	} {
 		b.show("view=" + view)
 		b.sees("#list", "You may not read secret.* a rule such as read secret")
 		b.lacks("#list", "No hold, wait or freeze")
@@ -70,7 +72,8 @@ func TestUrgentItemsStayAndACutListCounts(t *testing.T) {
 
 func TestFiltersFindWhatThePageAndLockctlShow(t *testing.T) {
 	n, b := newPastNode(t, 0), newBrowser(t)
-	n.post("/v1/resources/set", `{"ref":"lab/dev-10","labels":{"os":"android","ports":"usb hdmi","model":"Galaxy S24"}}`)
+	n.post("/v1/resources/set",
+		`{"ref":"lab/dev-10","labels":{"os":"android","ports":"usb hdmi","model":"Galaxy S24"}}`)
 	n.post("/v1/resources/set", `{"ref":"lab/dev-2","labels":{"os":"android","hw":"iPhone15,2","note":"a,b=c"}}`)
 	b.open(n.url)
 	for _, c := range [][2]string{
@@ -136,7 +139,8 @@ func TestADeviceOffersOnlyActionsThatWork(t *testing.T) {
 	b.sees(row("lab/kept"), "for longer, have it released or frozen")
 	b.look("long-name")
 	run(b, chromedp.EmulateViewport(375, 667))
-	const fit = `[...document.querySelectorAll("#list button")].every(e => e.getBoundingClientRect().right <= innerWidth)`
+	const fit = `[...document.querySelectorAll("#list button")].
+		every(e => e.getBoundingClientRect().right <= innerWidth)`
 	if b.evaluate(fit) != "true" {
 		t.Error("a button has left the screen")
 	}

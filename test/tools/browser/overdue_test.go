@@ -72,7 +72,8 @@ func TestJobsHaveTheirOwnTable(t *testing.T) {
 	b.sees("#list tbody", "^jobs/report ▲ overdue 29 h ago .* 4 min 3 h late expected every 26h "+
 		"jobs/invoices ▲ failing 12 failures in a row · exit status 1 20 h ago .* 17 min in 5 h .* "+
 		`jobs/reindex ► running started \d+ min ago · ci on runner-3 8 h ago .* 25 min in 17 h .* `+
-		"jobs/certs ▲ failed 1 failure .* jobs/cleanup ■ out of service frozen · audit .* jobs/vacuum ○ new never – .* "+
+		"jobs/certs ▲ failed 1 failure .* jobs/cleanup ■ out of service frozen · audit .* "+
+		"jobs/vacuum ○ new never – .* "+
 		`jobs/backup ● ok blocked until .* 5 h ago .* 42 min in 20 h \d+ min expected every 26h$`)
 	b.sees("#list tbody .good, #list button", "^● ok$")
 	b.look("jobs")
@@ -98,7 +99,8 @@ func TestACancelledJobIsNotOK(t *testing.T) {
 	}
 	n.post("/v1/locks/release", `{"ref":"jobs/backup","run_id":"person"}`)
 	b.open(n.url + "/#view=jobs&ref=jobs/slots")
-	b.sees("#list tbody", "^jobs/backup ■ cancelled .* ago · exit 143 .* jobs/slots ■ cancelled .* ago · exit 143 ")
+	b.sees("#list tbody",
+		"^jobs/backup ■ cancelled .* ago · exit 143 .* jobs/slots ■ cancelled .* ago · exit 143 ")
 	b.sees("#lock", "Result cancelled: exit 143")
 	n.start("jobs/backup", "cron", "").finish("")
 	b.sees("#list tbody", "jobs/backup ● ok")

@@ -79,7 +79,8 @@ func TestFindOpenAndBreakByKeyboardWhileTheLeaderIsKilled(t *testing.T) {
 	b.show("ref=prod/api")
 	b.sees("body", "knows no leader.*prod/db.*runner is dead.*Holder pg_dump.*no lock can be changed")
 	b.sees("#banner", `running jobs are stopped`)
-	b.sees("#banner", `Next: open this page on n\d and n\d.*repair.*start lockd there.*stop lockd on n\d and run sudo lockd recover`)
+	b.sees("#banner",
+		`Next: open this page on n\d and n\d.*repair.*start lockd there.*stop lockd on n\d and run sudo lockd recover`)
 	b.sees("main button", "^$")
 	b.look("no-leader")
 	node.Kill()

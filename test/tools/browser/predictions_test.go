@@ -118,8 +118,9 @@ func TestARetryAfterALostResponseNeverSaysThatNothingHappened(t *testing.T) {
 	n.post("/v1/freezes/set", `{"ref":"frozen","reason":"audit"}`)
 	n.post("/v1/freezes/set", `{"ref":"longer","reason":"audit","for":"1h"}`)
 	for _, c := range [][3]string{
-		{"job", "Break …", "it hangs"}, {"queue", "Take it out of the queue …", "obsolete"}, {"cron", "Unblock …", "again"},
-		{"own", "Release …", ""}, {"frozen", "Unfreeze …", ""}, {"longer", "Change expiry …", ""},
+		{"job", "Break …", "it hangs"}, {"queue", "Take it out of the queue …", "obsolete"},
+		{"cron", "Unblock …", "again"}, {"own", "Release …", ""}, {"frozen", "Unfreeze …", ""},
+		{"longer", "Change expiry …", ""},
 	} {
 		b.show("ref=" + c[0])
 		b.sees("#lock", "^"+c[0]+" Close .*In a terminal")
@@ -145,7 +146,9 @@ func TestARetryWithOtherValuesIsRefused(t *testing.T) {
 	b.clickOn("Borrow")
 	b.sees("dialog", "Borrow lab/pixel")
 	lose()
-	for _, try := range [][2]string{{"1h", "It may have worked"}, {"4h", "other values, so it was not sent"}, {"1h", "^$"}} {
+	for _, try := range [][2]string{
+		{"1h", "It may have worked"}, {"4h", "other values, so it was not sent"}, {"1h", "^$"},
+	} {
 		b.evaluate(`document.getElementById("action-end").value = "` + try[0] + `"`)
 		b.click("#action-confirm")
 		b.sees("#action-error", try[1])

@@ -66,7 +66,8 @@ func Unauthenticated(users *access.Registry, caller gate.Caller, now gate.Wall) 
 	case users.ByName(caller.User.Name()).Serial != caller.Serial:
 		return expired(life, "it was replaced before, so use the user's newer credentials")
 	default:
-		return expired(life, "an admin makes a new one with `lockctl user rotate "+caller.User.Name()+" --file NEW_FILE`")
+		return expired(life,
+			"an admin makes a new one with `lockctl user rotate "+caller.User.Name()+" --file NEW_FILE`")
 	}
 }
 

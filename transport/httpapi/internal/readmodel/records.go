@@ -98,7 +98,7 @@ func (t *tableReader) waiters(waiters []gate.QueuedRequest) []api.Wait {
 		}
 		for _, closed := range w.Closed {
 			if closed != w.Name.Text {
-				wait.BlockedNames = append(wait.BlockedNames, closed)
+				wait.BlockedRefs = append(wait.BlockedRefs, closed)
 				t.size += len(closed)
 			}
 		}
