@@ -147,6 +147,9 @@ func (w Selector) Matches(l Labels) bool {
 // required returns the beginning of the selector, which has the pairs that a resource must have.
 func (w Selector) required() string { return string(w[:strings.Index(string(w), "\n"+negation)+1]) }
 
+// forbidden returns the end of the selector, which has the pairs that a resource must not have.
+func (w Selector) forbidden() string { return string(w[len(w.required())+len(negation):]) }
+
 // asksAbout reports whether a condition has the key of pair.
 func (w Selector) asksAbout(pair string) bool {
 	key, _, _ := strings.Cut(pair, "=")

@@ -112,6 +112,11 @@ func (ranges labelRanges) position(i int) int {
 // mayMatch yields the resources below the base of an unresolved request that may have the rarest of the pairs and
 // words which it requires. They come by range and name, but the first turn of them, modulo their number, come last.
 func (x *labelIndex) mayMatch(r *Request, turn uint64) iter.Seq[*Resource] {
+	return x.rotated(x.rarest(r), turn)
+}
+
+// rarest returns the ranges of the rarest pair or word that an unresolved request requires.
+func (x *labelIndex) rarest(r *Request) labelRanges {
 	base := r.base().Text
 	rarest := x.rangesBelow(base, anyPair)
 	for condition := range splitLines(r.Select.required()) {
@@ -119,7 +124,7 @@ func (x *labelIndex) mayMatch(r *Request, turn uint64) iter.Seq[*Resource] {
 			rarest = ranges
 		}
 	}
-	return x.rotated(rarest, turn)
+	return rarest
 }
 
 func (x *labelIndex) rotated(ranges labelRanges, turn uint64) iter.Seq[*Resource] {

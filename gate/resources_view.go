@@ -87,7 +87,7 @@ func (v *View) IsParked(r *Request) bool {
 	if r.Parked {
 		return true
 	}
-	return r.isUnresolved() && len(stateIn(v).resolve(r, 1).Wants) == 0
+	return r.isUnresolved() && len(v.preview(r).Wants) == 0
 }
 
 // WaitingFor returns the first most requests that want one of the resources, in the order of the queue, and
@@ -101,8 +101,15 @@ func (v *View) WaitingFor(ref string, resources []*Resource, most int) (queue []
 		merged.add(x.Name.Text, func(r *Request) bool { return !r.isUnresolved() })
 	}
 	merged.addSelectors(ref, func(*Request) bool { return true })
+	verdicts := make(map[poolKey]bool)
+	wantsOne := func(r *Request) bool {
+		if _, isKnown := verdicts[poolKeyOf(r)]; !isKnown {
+			verdicts[poolKeyOf(r)] = v.selectsOneOf(r, resources)
+		}
+		return verdicts[poolKeyOf(r)]
+	}
 	for _, above := range referencesAbove(resources, ref) {
-		merged.addSelectors(above, func(r *Request) bool { return selectsOneOf(r, resources) })
+		merged.addSelectors(above, wantsOne)
 	}
 	slices.SortFunc(merged.requests, func(a, b *Request) int { return a.Place.compare(b.Place) })
 	if len(merged.requests) > most {
@@ -154,11 +161,4 @@ func referencesAbove(resources []*Resource, top string) (refs []string) {
 		}
 	}
 	return refs
-}
-
-// selectsOneOf reports whether one of the resources is in the pool of a request with a selector.
-func selectsOneOf(r *Request, resources []*Resource) bool {
-	return slices.ContainsFunc(resources, func(x *Resource) bool {
-		return isInside(x.Name, r.Wants[0].Name) && r.Select.Matches(x.Labels)
-	})
 }

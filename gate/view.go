@@ -8,7 +8,7 @@ import (
 )
 
 // View is one version of a table. It never changes, and any number of goroutines may
-// read it. Callers must not change what its methods return.
+// read it, unless it is Restricted. Callers must not change what its methods return.
 type View struct {
 	// state is a *state. Go compiles the generic trees again in each package that can see their types,
 	// which takes seconds. So no field, signature or inlined method of View may name them; that is the
@@ -16,6 +16,9 @@ type View struct {
 	state any
 	// nextReadable is nil unless the view is Restricted.
 	nextReadable func(Name) (Name, bool)
+	// previews caches firstMatches, because most requests of a queue have the same selector. It is nil unless the
+	// view is Restricted.
+	previews map[poolKey][]Name
 }
 
 func stateIn(v *View) *state { return v.state.(*state) }
@@ -23,8 +26,9 @@ func stateIn(v *View) *state { return v.state.(*state) }
 // Restricted returns the view for a reader who may not read all names. Its methods Names, RunHolds and
 // BlockedBy leave out the others, without looking at each. nextReadable returns the first
 // name that the reader may read, at or after the given one, in the order of kind and text.
+// The result is for one goroutine and one response.
 func (v *View) Restricted(nextReadable func(Name) (Name, bool)) *View {
-	return &View{v.state, nextReadable}
+	return &View{state: v.state, nextReadable: nextReadable, previews: make(map[poolKey][]Name)}
 }
 
 func (v *View) seek(from Name) (Name, bool) {
@@ -196,7 +200,7 @@ func (v *View) BlockedBy(r *Request) Blockers {
 		return Blockers{BlockedBy: []Owner{r.Owner()}}
 	}
 	s := stateIn(v)
-	b := blockerSearch{claim: s.claimOf(s.resolve(r, MaxBlockers+1))}
+	b := blockerSearch{claim: s.claimOf(v.preview(r))}
 	b.frozen = s.newFrozenFilter(maxLooks)
 	for i, w := range b.joinedWants {
 		switch {
