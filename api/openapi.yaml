@@ -2949,6 +2949,11 @@ components:
         blocked_by: {$ref: '#/components/schemas/BlockedBy'}
         more_blockers: {$ref: '#/components/schemas/MoreBlockers'}
         frozen_by: {$ref: '#/components/schemas/FrozenBy'}
+        ended_holds:
+          type: array
+          maxItems: 10
+          items: {$ref: '#/components/schemas/NamedHold'}
+          description: The first holds in the way that have ended, and still keep their name blocked
         reason: {$ref: '#/components/schemas/Reason'}
         client: {$ref: '#/components/schemas/ClientInfo'}
         promoted_by: {$ref: '#/components/schemas/BrokenBy'}

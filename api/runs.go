@@ -18,6 +18,10 @@ type RunRequest struct {
 	WaitMS   int64  `json:"wait_ms"`
 	WaitedMS int64  `json:"waited_ms"`
 	Blockers
+	// EndedHolds are the first holds in its way that have ended, and still keep their name blocked. They belong
+	// to no run, so BlockedBy omits them.
+	EndedHolds []NamedHold `json:"ended_holds,omitzero"`
+
 	Reason string `json:"reason,omitzero"`
 	Client Client `json:"client"`
 	// Request, Parked, PromotedBy and Where are as in Wait.

@@ -96,14 +96,14 @@ type Blockers struct {
 	BlockedBy []Owner
 	// At has for each of them the text of a name at which it is in the way. It is nil for a deferred request.
 	At []string
-	// Closed has the first names in its way that a hold keeps blocked although it has ended.
-	Closed []string
 	// More says that there are more, or that the search was ended because it took long.
 	More bool
 	// Hidden says that the request also waits at names that the reader may not read.
 	Hidden bool
 	// FrozenBy are the first MaxBlockers freezes in its way.
 	FrozenBy []FreezeRecord
+	// Ended are the first MaxBlockers holds in its way that have no run, and only keep their name blocked.
+	Ended []*Hold
 }
 
 // Size counts the records of a version.
@@ -258,10 +258,11 @@ func (b *blockerSearch) addFreezes(freezes []FreezeRecord) {
 	}
 }
 
-// ownerOf returns the run of a hold that is in the way. If the hold has ended, it adds the name.
+// ownerOf returns the run of a hold that is in the way. If the hold has ended, it adds it to those found.
 func (b *blockerSearch) ownerOf(h *Hold) Owner {
-	if h.Run == "" && len(b.found.Closed) < MaxBlockers && !slices.Contains(b.found.Closed, h.Name.Text) {
-		b.found.Closed = append(b.found.Closed, h.Name.Text)
+	isSame := func(other *Hold) bool { return other.Token == h.Token }
+	if h.Run == "" && len(b.found.Ended) < MaxBlockers && !slices.ContainsFunc(b.found.Ended, isSame) {
+		b.found.Ended = append(b.found.Ended, h)
 	}
 	return h.Owner()
 }

@@ -96,8 +96,8 @@ func (t *tableReader) waiters(waiters []gate.QueuedRequest) []api.Wait {
 			wait.BlockedAt = w.At
 			t.size += len(strings.Join(w.At, ""))
 		}
-		for _, closed := range w.Closed {
-			if closed != w.Name.Text {
+		for _, h := range w.Ended {
+			if closed := h.Name.Text; closed != w.Name.Text && !slices.Contains(wait.BlockedNames, closed) {
 				wait.BlockedNames = append(wait.BlockedNames, closed)
 				t.size += len(closed)
 			}

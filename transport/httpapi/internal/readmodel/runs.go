@@ -79,12 +79,18 @@ func (t *tableReader) treesAbove(run gate.Owner) (holds []api.NamedHold) {
 
 func (t *tableReader) request(r *gate.Request, wants []gate.Want) *api.RunRequest {
 	position, _ := t.view.Place(r)
+	inTheWay := t.view.BlockedBy(r)
 	state := &api.RunRequest{
 		Session: r.Session.String(), Position: position,
-		WaitMS: r.Wait.Milliseconds(), WaitedMS: t.since(r.At), Blockers: blockers(t.view.BlockedBy(r)),
+		WaitMS: r.Wait.Milliseconds(), WaitedMS: t.since(r.At), Blockers: blockers(inTheWay),
 		Reason: r.Reason, Client: Client(r.Client), Limit: r.Limit,
 		Request: r.Number, Attributes: t.attributes(r.Attributes), Parked: t.view.IsParked(r),
 		PromotedBy: operator(r.PromotedBy), Where: r.Select.Conditions(),
+	}
+	for _, h := range inTheWay.Ended {
+		if t.rules.Sees(h.Name, h.Scope) {
+			state.EndedHolds = append(state.EndedHolds, t.namedHold(h))
+		}
 	}
 	if r.Wants[0].Name.Kind == gate.Key {
 		state.Key = r.Wants[0].Name.Text
