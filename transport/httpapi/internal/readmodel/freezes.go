@@ -69,10 +69,11 @@ func ParseFreezeCursor(text string) (ref, id string, ok bool) {
 // freezeList lists the freezes that cover a part of the tree q.Text, or without that all.
 func (t *tableReader) freezeList(q *Query) (page api.FreezeList) {
 	ref, id, _ := ParseFreezeCursor(q.After)
-	for f := range t.visibleFreezes(q.Text, ref, id) {
-		if rest, found := strings.CutPrefix(f.Name.Text, q.Text); found && q.Text != "" && rest != "" && rest[0] != '/' {
-			continue // such as prod-2 beside prod
-		}
+	below := q.Text
+	if below != "" {
+		below += "/"
+	}
+	for f := range t.visibleFreezes(below, ref, id) {
 		if len(page.Freezes) == q.Limit || t.isFull() {
 			last := page.Freezes[len(page.Freezes)-1]
 			page.Next = last.Ref + freezeCursorMark + last.ID
@@ -86,18 +87,28 @@ func (t *tableReader) freezeList(q *Query) (page api.FreezeList) {
 // visibleFreezes yields the freezes after a place that the caller sees: those whose reference begins with
 // prefix, or is above it.
 func (t *tableReader) visibleFreezes(prefix, afterRef, afterID string) iter.Seq[*gate.FreezeRecord] {
-	top, _, _ := strings.Cut(prefix, "/")
-	if afterRef < top {
-		afterRef, afterID = top, ""
+	from := func(ref string) iter.Seq[*gate.FreezeRecord] {
+		if ref > afterRef {
+			return t.view.FreezesAfter(ref, "")
+		}
+		return t.view.FreezesAfter(afterRef, afterID)
 	}
 	return func(yield func(*gate.FreezeRecord) bool) {
-		for f := range t.view.FreezesAfter(afterRef, afterID) {
-			hasPrefix := strings.HasPrefix(f.Name.Text, prefix)
-			if !hasPrefix && f.Name.Text > prefix {
+		for ref := range ancestors(prefix) {
+			for f := range from(ref) {
+				if f.Name.Text != ref || !t.rules.Sees(f.Name, gate.Tree) {
+					break
+				}
+				if !yield(f) {
+					return
+				}
+			}
+		}
+		for f := range from(prefix) {
+			if !strings.HasPrefix(f.Name.Text, prefix) {
 				return
 			}
-			matters := hasPrefix || strings.HasPrefix(prefix, f.Name.Text+"/")
-			if matters && t.rules.Sees(f.Name, gate.Tree) && !yield(f) {
+			if t.rules.Sees(f.Name, gate.Tree) && !yield(f) {
 				return
 			}
 		}

@@ -27,3 +27,28 @@ func TestAnOverviewOfTooManyFreezesStillFindsThoseOfAName(t *testing.T) {
 		}
 	}
 }
+
+func TestThePagesOfFreezesHaveThoseAboveAndBelowAReference(t *testing.T) {
+	table := tabletest.New()
+	table.Apply(&gate.Command{Op: &gate.RaiseLevel{Level: gate.MaxLevel}}, 1)
+	for _, ref := range []string{"a", "a-2", "a/0", "a/b", "a/b-2", "a/b/c", "a/b/c/d", "a/b2", "a/c", "b"} {
+		for _, id := range []string{"x", "y"} {
+			op := &gate.SetFreeze{Name: gate.Name{Kind: gate.Reference, Text: ref}, ID: id, Reason: "why"}
+			table.Apply(&gate.Command{Op: op}, 1)
+		}
+	}
+	const want = "a#x a#y a/b#x a/b#y a/b/c#x a/b/c#y a/b/c/d#x a/b/c/d#y "
+	for limit := 1; limit <= 9; limit++ {
+		got, q := "", &Query{Text: "a/b", Limit: limit}
+		for hasMore := true; hasMore && len(got) <= len(want); hasMore = q.After != "" {
+			page := newTableReader(table.Snapshot(), gate.Nobody, time.Time{}).freezeList(q)
+			for _, f := range page.Freezes {
+				got += f.Ref + "#" + f.ID + " "
+			}
+			q.After = page.Next
+		}
+		if got != want {
+			t.Errorf("pages of %d: %s", limit, got)
+		}
+	}
+}
