@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"net/http"
 	"net/url"
 	"slices"
@@ -54,6 +55,8 @@ func Stale(age *time.Duration) ReadOption {
 // Most limits how much of one name or run is read: n holders and n waiting requests, or n
 // holds. Without it, the limit is DefaultMost. If there are more, Next of the answer is not
 // empty.
+//
+// It also limits ResourceList and FreezeList, which otherwise read everything.
 func Most(n int) ReadOption {
 	return func(r *read) { r.most = n }
 }
@@ -87,8 +90,13 @@ func getAll[T any](ctx context.Context, c *Client, path string, p Page, opts []R
 }
 
 // partOf returns the page that the option Most asks for.
-func partOf(opts []ReadOption) Page {
-	r := read{query: make(url.Values), most: DefaultMost}
+func partOf(opts []ReadOption) Page { return partOr(DefaultMost, opts) }
+
+// partOrAll is partOf for the lists that are read whole by default.
+func partOrAll(opts []ReadOption) Page { return partOr(math.MaxInt, opts) }
+
+func partOr(most int, opts []ReadOption) Page {
+	r := read{query: make(url.Values), most: most}
 	for _, option := range opts {
 		option(&r)
 	}

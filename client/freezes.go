@@ -27,9 +27,9 @@ func (c *Client) Unfreeze(ctx context.Context, r api.FreezeRemove) (*api.Freezes
 	return post[api.FreezesRemoved](ctx, c, "/v1/freezes/remove", r, isRepeatable, 0)
 }
 
-// FreezeList reads the freezes on ref, above it and below it, or with an empty ref all.
+// FreezeList reads the freezes on ref, above it and below it, or with an empty ref all. Most limits them.
 func (c *Client) FreezeList(ctx context.Context, ref string, opts ...ReadOption) (*api.FreezeList, error) {
-	return getAll(ctx, c, "/v1/freezes", Page{Limit: 1 << 30}, opts, func(all, page *api.FreezeList) (int, string) {
+	return getAll(ctx, c, "/v1/freezes", partOrAll(opts), opts, func(all, page *api.FreezeList) (int, string) {
 		all.Freezes, all.Next = append(all.Freezes, page.Freezes...), page.Next
 		return len(all.Freezes), all.Next
 	}, "ref", ref)

@@ -46,10 +46,11 @@ func (c *Client) ResourceRemove(ctx context.Context, ref string) (*api.ResourceC
 }
 
 // ResourceList reads all resources that meet the conditions: ref and those below it, or with an empty ref any.
+// Most limits them, but not the counts.
 func (c *Client) ResourceList(ctx context.Context, ref string, where []string, opts ...ReadOption,
 ) (*api.ResourceList, error) {
 	opts = append(opts[:len(opts):len(opts)], func(r *read) { r.query["where"] = where })
-	return getAll(ctx, c, "/v1/resources", Page{Limit: 1 << 30}, opts, func(all, page *api.ResourceList) (int, string) {
+	return getAll(ctx, c, "/v1/resources", partOrAll(opts), opts, func(all, page *api.ResourceList) (int, string) {
 		all.Resources, all.Next = append(all.Resources, page.Resources...), page.Next
 		return len(all.Resources), all.Next
 	}, "ref", ref)
