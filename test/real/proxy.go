@@ -25,6 +25,8 @@ type Proxy struct {
 	open sync.Map
 	// passed counts the connections for NewConnections.
 	passed atomic.Int64
+	// carried counts the bytes for Bytes.
+	carried atomic.Int64
 
 	ctx  context.Context
 	stop context.CancelFunc
@@ -64,6 +66,9 @@ func (p *Proxy) Addr() string { return p.listener.Addr().String() }
 
 // NewConnections returns how many connections have got through to the target since the last call.
 func (p *Proxy) NewConnections() int { return int(p.passed.Swap(0)) }
+
+// Bytes returns how much the proxy has received, in both directions.
+func (p *Proxy) Bytes() int64 { return p.carried.Load() }
 
 // Close stops the proxy before the test ends, and closes its connections.
 func (p *Proxy) Close() {
@@ -172,6 +177,7 @@ func (p *Proxy) carry(from, to net.Conn) {
 			buffer := make([]byte, 16<<10)
 			n, err := from.Read(buffer)
 			if n > 0 {
+				p.carried.Add(int64(n))
 				late := time.Duration(p.delay.Load())
 				if jitter := p.jitter.Load(); jitter > 0 {
 					late += time.Duration(rand.Int64N(2*jitter) - jitter)

@@ -48,7 +48,7 @@ func CheckNoGroup(ctx context.Context, cluster *client.Client, refs []string, co
 	if count != 1 || len(refs) != 1 {
 		return nil
 	}
-	list, err := cluster.ResourceList(ctx, refs[0], nil)
+	list, err := cluster.ResourceList(ctx, refs[0], nil, client.Most(1))
 	if err != nil || len(list.Resources) == 0 || list.Resources[0].Ref == locks.Clean(refs[0]) {
 		return nil
 	}

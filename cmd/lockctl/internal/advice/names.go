@@ -52,7 +52,7 @@ func SayIfMoreBelow(ctx context.Context, cluster *client.Client, out *render.Pri
 }
 
 func nameBelow(ctx context.Context, cluster *client.Client, ref string) string {
-	if list, err := cluster.ResourceList(ctx, ref, nil); err == nil {
+	if list, err := cluster.ResourceList(ctx, ref, nil, client.Most(2)); err == nil {
 		for _, x := range list.Resources {
 			if x.Ref != ref {
 				return x.Ref

@@ -108,7 +108,7 @@ func expectsSuccess(ctx context.Context, cluster *client.Client, ref string) boo
 	if ref == "" {
 		return false
 	}
-	list, err := cluster.ResourceList(ctx, ref, nil)
+	list, err := cluster.ResourceList(ctx, ref, nil, client.Most(1))
 	expects := func(r api.Resource) bool { return r.Ref == ref && r.Expect != 0 }
 	return err == nil && slices.ContainsFunc(list.Resources, expects)
 }

@@ -6,13 +6,11 @@ import (
 	"slices"
 
 	"lockd/api"
-	"lockd/client"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
 
 // This file explains the holds that have ended, and keep their name blocked for a min-hold, a break or a lock delay.
-// They belong to no run, so no request lists them among its blockers.
 
 // findEndings reads how the last holds have ended, unless each hold in the way has a run. It leaves out what it
 // cannot read.
@@ -60,44 +58,6 @@ func (e *Explanation) blockedFacts(h api.Hold) [][2]string {
 		{"host", h.Client.Host}, {"program", h.Client.Name}, {"started", render.Time(h.AcquiredAt)},
 		{"reason", h.Reason}, {"blocked", render.Blocked(h)}, {"stopping", render.Stopping(h)},
 	}
-}
-
-// blockedNames reads the first ended holds that are in the way of r. It leaves out what it cannot read.
-func blockedNames(ctx context.Context, cluster *client.Client, r *api.RunRequest) (found []api.NamedHold) {
-	add := func(holds ...api.NamedHold) {
-		for _, h := range holds {
-			isListed := slices.ContainsFunc(found, func(other api.NamedHold) bool { return other.Token == h.Token })
-			if locks.HasEnded(h.Hold) && !isListed && len(found) < maxBlockers {
-				found = append(found, h)
-			}
-		}
-	}
-	addEntries := func(entries ...*locks.Entry) {
-		for _, n := range entries {
-			for _, h := range n.Holders {
-				add(n.Kind.Named(n.Name, h))
-			}
-			add(n.CoveredBy...)
-		}
-	}
-	if r.Where != nil {
-		if list, err := cluster.ResourceList(ctx, r.Refs[0].Ref, r.Where); err == nil {
-			for _, x := range list.Resources {
-				add(x.Holders...)
-			}
-		}
-		return found
-	}
-	for i, name := range render.Shown(locks.Requested(r)) {
-		if n, err := kindOf(r).Get(ctx, cluster, name, client.Most(render.MaxShown)); err == nil {
-			addEntries(n)
-		}
-		if r.Key == "" && r.Refs[i].Scope == api.Tree {
-			below, _, _, _ := locks.Reference.List(ctx, cluster, client.Page{Prefix: name + "/", Limit: locks.MaxRead})
-			addEntries(below...)
-		}
-	}
-	return found
 }
 
 func kindOf(r *api.RunRequest) locks.Kind {

@@ -34,6 +34,8 @@ const maxBlockers = 3
 
 // obstacles says what the request r waits for, and how to end that, in indented lines that each begin with a
 // newline. It leaves out what it cannot read. The situation is the same as long as only time has passed.
+//
+// Each waiting job calls it every few seconds, so it must not read a whole pool or tree.
 func obstacles(ctx context.Context, cluster *client.Client, r *api.RunRequest) (text, situation string) {
 	if r.Parked {
 		text += "\n  " + render.Parked(r.Any)
@@ -61,9 +63,9 @@ func obstacles(ctx context.Context, cluster *client.Client, r *api.RunRequest) (
 	} else if more > 0 {
 		text += fmt.Sprintf("\n  and %d more", more)
 	}
-	// Most waiters are behind a running job. They are spared these reads until it has finished.
+	// Behind a running job, the blocked names do not matter yet.
 	if !slices.ContainsFunc(holds, func(h api.NamedHold) bool { return locks.IsAtWork(h.Hold) }) {
-		for _, h := range blockedNames(ctx, cluster, r) {
+		for _, h := range r.EndedHolds[:min(len(r.EndedHolds), maxBlockers)] {
 			holds = append(holds, h)
 			text += "\n  " + render.Conflict(cmp.Or(subject(h, r), render.Name(h.Ref)), []api.Hold{h.Hold})
 		}

@@ -26,11 +26,15 @@ func (e *Explanation) freezeLines() (lines []string) {
 	return lines
 }
 
+// maxFreezesRead bounds what frozenText reads for one reference. The list begins with the freezes above the
+// reference and on it, and may continue with thousands below it.
+const maxFreezesRead = 2 * render.MaxShown
+
 // frozenText is the part of obstacles for the freezes in the way of r.
 func frozenText(ctx context.Context, cluster *client.Client, r *api.RunRequest) (text string) {
 	var all []api.Freeze
 	for _, ref := range r.FrozenBy[:min(len(r.FrozenBy), maxBlockers)] {
-		if list, err := cluster.FreezeList(ctx, ref); err == nil {
+		if list, err := cluster.FreezeList(ctx, ref, client.Most(maxFreezesRead)); err == nil {
 			all = append(all, slices.DeleteFunc(list.Freezes, func(f api.Freeze) bool { return f.Ref != ref })...)
 		}
 	}

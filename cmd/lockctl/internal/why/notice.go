@@ -103,7 +103,7 @@ func countAhead(ctx context.Context, cluster *client.Client, r *api.RunRequest) 
 				}
 			}
 		}
-		if list, err := cluster.ResourceList(ctx, want.Ref, r.Where); err == nil {
+		if list, err := cluster.ResourceList(ctx, want.Ref, r.Where, client.Most(1)); err == nil {
 			for _, w := range list.Waiters {
 				add(w.Wait)
 			}
