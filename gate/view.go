@@ -19,6 +19,8 @@ type View struct {
 	// previews caches firstMatches, because most requests of a queue have the same selector. It is nil unless the
 	// view is Restricted.
 	previews map[poolKey][]Name
+	// blockers caches BlockedBy in the same way, because a list shows a request at each of its names.
+	blockers map[*Request]Blockers
 }
 
 func stateIn(v *View) *state { return v.state.(*state) }
@@ -28,7 +30,10 @@ func stateIn(v *View) *state { return v.state.(*state) }
 // name that the reader may read, at or after the given one, in the order of kind and text.
 // The result is for one goroutine and one response.
 func (v *View) Restricted(nextReadable func(Name) (Name, bool)) *View {
-	return &View{state: v.state, nextReadable: nextReadable, previews: make(map[poolKey][]Name)}
+	return &View{
+		state: v.state, nextReadable: nextReadable,
+		previews: make(map[poolKey][]Name), blockers: make(map[*Request]Blockers),
+	}
 }
 
 func (v *View) seek(from Name) (Name, bool) {
@@ -199,6 +204,18 @@ func (v *View) BlockedBy(r *Request) Blockers {
 	if r.Deferred {
 		return Blockers{BlockedBy: []Owner{r.Owner()}}
 	}
+	found, isKnown := v.blockers[r]
+	if isKnown {
+		return found
+	}
+	found = v.findBlockers(r)
+	if v.blockers != nil {
+		v.blockers[r] = found
+	}
+	return found
+}
+
+func (v *View) findBlockers(r *Request) Blockers {
 	s := stateIn(v)
 	b := blockerSearch{claim: s.claimOf(v.preview(r))}
 	b.frozen = s.newFrozenFilter(maxLooks)

@@ -104,3 +104,24 @@ func TestTheSearchForBlockersEnds(t *testing.T) {
 		t.Errorf("%+v after %d looks", search.found, search.looks)
 	}
 }
+
+func TestAListSearchesForTheBlockersOfARequestOnce(t *testing.T) {
+	l := newLimited(t)
+	var names []string
+	for i := range MaxWants {
+		names = append(names, fmt.Sprint("a/", i))
+	}
+	l.apply(take("holder", 0, names...), Acquired)
+	l.apply(take("waiter", time.Minute, names...), Queued)
+	looks := 0
+	v := l.Snapshot().Restricted(func(n Name) (Name, bool) {
+		looks++
+		return n, true
+	})
+	for _, name := range names {
+		v.Lock(ref(name))
+	}
+	if looks > 3*MaxWants {
+		t.Errorf("%d names were looked at", looks)
+	}
+}
