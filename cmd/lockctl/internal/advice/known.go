@@ -54,7 +54,7 @@ func (c NameCheck) Doubt(ctx context.Context, name string) string {
 		return ""
 	}
 	hasJob, mayBeKnown := c.findUse(ctx, name)
-	if hasJob {
+	if hasJob || c.coversResource(ctx, name) {
 		return ""
 	}
 	resources := c.resources(ctx)
@@ -94,6 +94,7 @@ func (c NameCheck) MayExist(ctx context.Context, name string) bool {
 		return true
 	}
 	isFound := slices.ContainsFunc(n.Freezes, func(f api.Freeze) bool { return f.Ref == name }) ||
+		c.coversResource(ctx, name) ||
 		slices.ContainsFunc(c.resources(ctx), func(x api.Resource) bool { return c.matches(name, x.Ref) })
 	if isFound || c.HasEndings(ctx, name) {
 		return true
@@ -199,6 +200,15 @@ func visitSpans(ctx context.Context, cluster *client.Client, q client.TimelineQu
 		q.After, q.Limit = page.Next, api.MaxListed
 	}
 	return false
+}
+
+// coversResource reports whether a resource is at or below name. It spares most callers the list of all resources.
+func (c NameCheck) coversResource(ctx context.Context, name string) bool {
+	if c.Kind == locks.Key {
+		return false
+	}
+	list, err := c.Cluster.ResourceList(ctx, name, nil, append(slices.Clip(c.Options), client.Most(1))...)
+	return err == nil && len(list.Resources) > 0
 }
 
 func (c NameCheck) resources(ctx context.Context) []api.Resource {
