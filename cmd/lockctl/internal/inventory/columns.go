@@ -189,6 +189,9 @@ func (e entry) usableColumns(nameAt int) string {
 func suggestColumns(name string, headings []string) string {
 	var items []string
 	for i, heading := range headings {
+		if len(items) == gate.MaxLabels {
+			break
+		}
 		switch key := keyOf(heading); {
 		case heading == name, !hasText(key), secretKey().MatchString(key), slices.Contains(items, key):
 		case validKey().MatchString(key) && len(key) <= gate.MaxKeyBytes && !slices.Contains(nameKeys, key):
@@ -197,7 +200,6 @@ func suggestColumns(name string, headings []string) string {
 			items = append(items, fmt.Sprintf("label%d=%s", i+1, key))
 		}
 	}
-	items = items[:min(len(items), gate.MaxLabels)]
 	if punctuation().MatchString(name) { // a shell would need quotes
 		name = keyOf(name)
 	}

@@ -83,6 +83,9 @@ func (p *parser) readTable(text string, h header) (entries []entry, err error) {
 		p.warn(h.line, "read the comment %v as the headings", h.row)
 	}
 	text = lines[h.line-1]
+	if err := h.checkExpansion(text); err != nil {
+		return nil, err
+	}
 	for r := h.row; len(text) > len(r.text); {
 		text = text[len(r.text):]
 		if r, err = readRow(text, r.line+strings.Count(r.text, "\n"), h.separator); err != nil {

@@ -55,6 +55,8 @@ func (p *parser) findHeader(text string) (header, error) {
 		h := p.headerAt(text, number)
 		text = text[len(line):]
 		switch {
+		case len(h.cells) > maxColumns:
+			return header{}, fmt.Errorf("line %d has more than %d columns", number, maxColumns)
 		case h.isCommented() && h.hasName() && widest.filled() < h.filled():
 			commented = h
 		case h.isCommented() && h.cell(0) != "#":
@@ -80,9 +82,6 @@ func (p *parser) findHeader(text string) (header, error) {
 		"or else begin the file with a row such as name,os",
 		max(widest.line, 1), suggestColumns(likelyName(widest.cells), widest.cells))
 }
-
-// maxTitleLines bounds the search for the header.
-const maxTitleLines = 1000
 
 // isDataBelow reports whether h is rather a row of a table that began at above, with a value such as "Resource".
 func (h header) isDataBelow(above header) bool {

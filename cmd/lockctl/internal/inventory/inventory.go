@@ -58,21 +58,30 @@ type resource struct {
 type parser struct {
 	Options
 	warnings []Warning
+	// isWarned contains the warnings. Each use of a YAML template would repeat those about its lines.
+	isWarned map[Warning]bool
+}
+
+func (p *parser) addWarning(w Warning) {
+	if !p.isWarned[w] {
+		p.isWarned[w] = true
+		p.warnings = append(p.warnings, w)
+	}
 }
 
 func (p *parser) warn(line int, format string, args ...any) {
-	p.warnings = append(p.warnings, Warning{Line: line, Text: fmt.Sprintf(format, args...)})
+	p.addWarning(Warning{Line: line, Text: fmt.Sprintf(format, args...)})
 }
 
 // warnOfOmission is warn for a skipped line that may be a resource.
 func (p *parser) warnOfOmission(line int, format string, args ...any) {
-	p.warnings = append(p.warnings, Warning{Line: line, Text: fmt.Sprintf(format, args...), MayOmitResource: true})
+	p.addWarning(Warning{Line: line, Text: fmt.Sprintf(format, args...), MayOmitResource: true})
 }
 
 // Parse returns the labels of each reference in a UTF-8 text. The warnings are sorted by line, and may explain an
 // error.
 func Parse(text []byte, options Options) (map[string]api.Labels, []Warning, error) {
-	p := &parser{Options: options}
+	p := &parser{Options: options, isWarned: make(map[Warning]bool)}
 	resources, err := p.resources(string(text))
 	p.warnOfOutliers(resources)
 	slices.SortStableFunc(p.warnings, func(a, b Warning) int { return a.Line - b.Line })
@@ -80,7 +89,7 @@ func Parse(text []byte, options Options) (map[string]api.Labels, []Warning, erro
 	for _, x := range resources {
 		labels[x.ref] = x.labels
 	}
-	return labels, slices.Compact(p.warnings), err
+	return labels, p.warnings, err
 }
 
 func (p *parser) resources(text string) (resources []resource, err error) {
@@ -179,8 +188,10 @@ func (p *parser) reference(name string) (string, error) {
 func labelsOf(fields []field) (api.Labels, error) {
 	labels := make(api.Labels)
 	for _, f := range fields {
+		if f.value == "" {
+			continue
+		}
 		switch key := keyOf(f.heading); {
-		case f.value == "":
 		case key == "":
 			return nil, fmt.Errorf("%q is in a column without a heading", f.value)
 		case labels[key] != "":

@@ -35,6 +35,9 @@ type yamlEntry struct {
 }
 
 func (p *parser) readYAML(documents []*yaml.Node) (entries []entry, err error) {
+	if err := checkExpansion(documents); err != nil {
+		return nil, err
+	}
 	y := &yamlReader{parser: p, mappings: make(mappings)}
 	for _, top := range documents {
 		if top, err = y.unwrap(top); err != nil {

@@ -1,0 +1,71 @@
+package inventory
+
+import (
+	"fmt"
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+)
+
+// Aliases repeat values, and a table repeats its headings for each row, even a short one. So a small file could
+// stand for billions of values. Package textfile limits the file itself.
+const (
+	// maxExpandedBytes bounds a file with all those repeats. Each heading, key and value counts nodeBytes more than
+	// its length.
+	maxExpandedBytes = 32 << 20
+	nodeBytes        = 8
+	// maxColumns is the width of an Excel sheet.
+	maxColumns = 16_384
+	// maxTitleLines bounds the search for the header.
+	maxTitleLines = 1000
+)
+
+func tooLarge(line int, repeats, remedy string) error {
+	return fmt.Errorf("line %d: the file exceeds %d MiB when %s; %s", line, maxExpandedBytes>>20, repeats, remedy)
+}
+
+// checkExpansion returns an error if table, which begins with h, exceeds maxExpandedBytes. Blank rows do not count.
+func (h header) checkExpansion(table string) error {
+	size, rowBytes := len(table), 0
+	for _, heading := range h.cells {
+		rowBytes += len(heading) + 2*nodeBytes
+	}
+	for line := range strings.Lines(table) {
+		if strings.Trim(line, separators+" \n") != "" {
+			size += rowBytes
+		}
+		if size > maxExpandedBytes {
+			return tooLarge(h.line, "each row repeats these headings", "delete the columns that you do not need")
+		}
+	}
+	return nil
+}
+
+// An expansion adds up the size of YAML with its aliases replaced, and visits each node once.
+type expansion struct {
+	size     int
+	anchored map[*yaml.Node]int
+}
+
+// checkExpansion returns an error if the documents exceed maxExpandedBytes.
+func checkExpansion(documents []*yaml.Node) error {
+	x := expansion{anchored: make(map[*yaml.Node]int)}
+	return x.add(documents)
+}
+
+func (x *expansion) add(nodes []*yaml.Node) error {
+	for _, node := range nodes {
+		before := x.size
+		x.size += nodeBytes + len(node.Value) + x.anchored[node.Alias] // an alias inside its own anchor adds nothing
+		if x.size > maxExpandedBytes {
+			return tooLarge(node.Line, "its aliases are expanded", "split it, or use smaller templates")
+		}
+		if err := x.add(node.Content); err != nil {
+			return err
+		}
+		if node.Anchor != "" {
+			x.anchored[node] = x.size - before
+		}
+	}
+	return nil
+}
