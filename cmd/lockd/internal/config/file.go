@@ -30,6 +30,10 @@ type entry struct {
 	line  int
 }
 
+// maxKeys bounds the keys and aliases of a file, and is several times the number of settings. The YAML decoder
+// compares each key of a mapping with each other, and makes an error for each pair that is equal.
+const maxKeys = 200
+
 // blankLine matches a line that looks empty. YAML refuses it if it has a tab or a non-breaking space.
 var blankLine = regexp.MustCompile(`(?m)^[\t\p{Zs}]+$`)
 
@@ -90,6 +94,9 @@ func (f *configFile) entries() ([]entry, error) {
 			keyLines[pair[0].Value] = pair[0].Line
 		}
 	}
+	if countKeys(&document) > maxKeys {
+		return nil, fmt.Errorf("%s has more than %d keys and aliases: write each setting once", f.path, maxKeys)
+	}
 	var values map[string]yaml.Node // unlike document, it has merge keys resolved
 	if err := yaml.Unmarshal([]byte(f.text), &values); err != nil {
 		return nil, f.parserError(err)
@@ -100,6 +107,20 @@ func (f *configFile) entries() ([]entry, error) {
 	}
 	slices.SortStableFunc(entries, func(a, b entry) int { return cmp.Compare(a.line, b.line) })
 	return entries, nil
+}
+
+// countKeys counts the keys and the aliases in node, at any depth.
+func countKeys(node *yaml.Node) (count int) {
+	switch node.Kind {
+	case yaml.MappingNode:
+		count = len(node.Content) / 2
+	case yaml.AliasNode:
+		count = 1
+	}
+	for _, child := range node.Content {
+		count += countKeys(child)
+	}
+	return count
 }
 
 // parserError adds the file to an error of the YAML parser. It leaves out messages that quote a value,
