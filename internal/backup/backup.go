@@ -63,11 +63,26 @@ func Open(path string) (*os.File, error) {
 }
 
 // Read verifies the whole file. The snapshot can be read until the file is closed.
+//
+// A backup may have any size, but Read refuses any other file after its first bytes.
 func Read(from *os.File) (info Info, snapshot io.Reader, err error) {
+	damaged := fmt.Errorf("%s is %w; `lockctl snapshot save` makes one", from.Name(), ErrDamaged)
 	var file io.ReaderAt = from
 	size, err := from.Seek(0, io.SeekEnd)
-	if err != nil { // a backup is read twice, so that of a pipe stays in memory
-		whole, err := io.ReadAll(from)
+	isPipe := err != nil
+	var start io.Reader = io.NewSectionReader(from, 0, size)
+	if isPipe {
+		start = from
+	}
+	var head bytes.Buffer
+	if _, err := head.ReadFrom(io.LimitReader(start, int64(len(magic)))); err != nil {
+		return info, nil, err
+	}
+	if head.String() != magic {
+		return info, nil, damaged
+	}
+	if isPipe { // a backup is read twice, so that of a pipe stays in memory
+		whole, err := io.ReadAll(io.MultiReader(&head, from))
 		if err != nil {
 			return info, nil, err
 		}
@@ -81,14 +96,13 @@ func Read(from *os.File) (info Info, snapshot io.Reader, err error) {
 	// A file that ends too early does not compare equal.
 	_, sumErr := file.ReadAt(stored, size)
 	content := bufio.NewReader(io.NewSectionReader(file, 0, size))
-	first, firstErr := content.ReadSlice('\n')
-	isBackup := string(first) == magic
+	_, firstErr := content.Discard(len(magic))
 	description, err := content.ReadSlice('\n')
 	if failed := new(fs.PathError); errors.As(errors.Join(sumErr, firstErr, err), &failed) {
 		return info, nil, failed
 	}
-	if !isBackup || !bytes.Equal(stored, sum.Sum(nil)) || json.Unmarshal(description, &info) != nil {
-		return info, nil, fmt.Errorf("%s is %w; `lockctl snapshot save` makes one", from.Name(), ErrDamaged)
+	if !bytes.Equal(stored, sum.Sum(nil)) || json.Unmarshal(description, &info) != nil {
+		return info, nil, damaged
 	}
 	return info, content, nil
 }

@@ -58,3 +58,22 @@ func TestAVerifierAcceptsOnlyAWholeBackup(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestAPipeWithSomethingElseIsNotReadToItsEnd(t *testing.T) {
+	from, to, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer from.Close()
+	const size = 1000
+	_, err = to.Write(make([]byte, size))
+	if err := errors.Join(err, to.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := Read(from); !errors.Is(err, ErrDamaged) {
+		t.Error(err)
+	}
+	if rest, _ := io.ReadAll(from); len(rest) != size-len(magic) {
+		t.Errorf("Read has taken %d bytes", size-len(rest))
+	}
+}
