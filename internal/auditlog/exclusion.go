@@ -60,6 +60,9 @@ func (h *sessionHold) rivalKeys() []indexKey {
 
 // check takes the next change. After missing changes it forgets all holds, because they may have ended.
 func (x *exclusionChecker) check(c *cursor, report *Report) {
+	if len(report.Conflicts) == maxFindings { // each further conflict would make the search longer
+		return
+	}
 	r := &c.record
 	if x.holds == nil || r.Seq != x.seq+1 {
 		x.holds = make(map[holdID]*sessionHold)

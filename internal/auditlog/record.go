@@ -23,6 +23,11 @@ const (
 	closeTimeout = 2 * time.Second
 	// maxFindings bounds each list of a Report.
 	maxFindings = 100
+	// maxStrayLines is how many lines Verify skips in one file, because they are not the next record. A node writes
+	// none, and a megabyte of gzip can contain a billion.
+	maxStrayLines = 100_000
+	// maxSegments is gate.MaxSegments. The check for conflicts takes memory for each segment of a reference.
+	maxSegments = 32
 )
 
 const (

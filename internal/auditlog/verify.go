@@ -4,11 +4,14 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 )
 
-// Report is what Verify has found. Each list has at most maxFindings sentences.
+// Report is what Verify has found. Each list has at most maxFindings sentences. Faults has one more for each file
+// that was not read to its end.
 type Report struct {
 	// Changes counts those with a line in any file, and Compared those with a line in several.
 	Changes  uint64 `json:"changes"`
@@ -35,6 +38,8 @@ type cursor struct {
 	name    string
 	scanner *bufio.Scanner
 	line    int
+	// accepted counts the lines that were records in sequence.
+	accepted int
 	// isCut says that the current line is the last, and lacks its end.
 	isCut bool
 	// record is zero at the end of the file.
@@ -45,7 +50,7 @@ type cursor struct {
 
 // next goes to the next change, and reports what is out of sequence on the way.
 func (c *cursor) next(report *Report) {
-	for c.scanner.Scan() {
+	for !c.hasTooManyStrays() && c.scanner.Scan() {
 		c.line++
 		c.record = parse(c.scanner.Bytes())
 		from := c.record.Seq
@@ -56,7 +61,7 @@ func (c *cursor) next(report *Report) {
 		case from == 0 && c.isCut && bytes.HasPrefix(c.scanner.Bytes(), []byte(`{`)):
 			note(&report.Ends, "%s:%d: the file stops in the middle of this line", c.name, c.line)
 			continue
-		case from == 0:
+		case from == 0, strings.Count(c.record.Ref, "/") >= maxSegments:
 			note(&report.Faults, "%s:%d: this line was added or changed: it is not a record", c.name, c.line)
 			continue
 		case from <= c.last:
@@ -67,12 +72,29 @@ func (c *cursor) next(report *Report) {
 		case from > c.last+1:
 			note(&report.Faults, "%s:%d: lines are missing before this one: changes %d to %d", c.name, c.line, c.last+1, from-1)
 		}
+		c.accepted++
 		if c.last = c.record.Seq; c.record.Kind != kindGap {
 			return
 		}
 		note(&report.Gaps, "%s:%d: a gap is marked: changes %d to %d", c.name, c.line, from, c.last)
 	}
 	c.record = Record{}
+}
+
+func (c *cursor) hasTooManyStrays() bool { return c.line-c.accepted > maxStrayLines }
+
+// finish reports why the cursor has stopped, unless that was at the end of its file.
+func (c *cursor) finish(report *Report) error {
+	switch err := c.scanner.Err(); {
+	case errors.Is(err, bufio.ErrTooLong):
+		return fmt.Errorf("%s:%d: the line is longer than %d KiB, so it is not a record", c.name, c.line+1, maxLineBytes>>10)
+	case err != nil:
+		return fmt.Errorf("%s:%d: %w", c.name, c.line+1, err)
+	case c.hasTooManyStrays():
+		report.Faults = append(report.Faults, fmt.Sprintf(
+			"%s:%d: more than %d lines were added or changed, so the rest is not read", c.name, c.line, maxStrayLines))
+	}
+	return nil
 }
 
 func (c *cursor) scanLine(data []byte, atEOF bool) (advance int, line []byte, err error) {
@@ -110,8 +132,8 @@ func Verify(files []File) (*Report, error) {
 		}
 	}
 	for _, c := range cursors {
-		if err := c.scanner.Err(); err != nil {
-			return nil, fmt.Errorf("%s:%d: %w", c.name, c.line+1, err)
+		if err := c.finish(report); err != nil {
+			return nil, err
 		}
 		// Another file may be the part before or after this one.
 		if c.first > first && first > 0 && !slices.ContainsFunc(cursors, func(o *cursor) bool { return o.last+1 == c.first }) {
