@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -74,12 +75,20 @@ func tryFlock(file *os.File) (bool, error) {
 }
 
 func (s *store) readTokens() (*tokens, error) {
-	text, err := s.dir.ReadFile(s.hash + ".json")
+	file, err := s.dir.OpenFile(s.hash+".json", os.O_RDONLY|syscall.O_NONBLOCK, 0) // to open a FIFO would block
 	if errors.Is(err, fs.ErrNotExist) {
 		return &tokens{Name: s.name}, nil
 	}
 	if err != nil {
 		return nil, err
+	}
+	defer file.Close()
+	text, err := io.ReadAll(io.LimitReader(file, maxTokensBytes+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(text) > maxTokensBytes {
+		return nil, fmt.Errorf("%s is larger than %d MiB, so it %w", file.Name(), maxTokensBytes>>20, errDamaged)
 	}
 	t := new(tokens)
 	if err := json.Unmarshal(text, t); err != nil || t.Name != s.name || t.highestFor(Claim{}) == 0 {
