@@ -62,12 +62,12 @@ func (f *textFiles) wantLock(credentials, ca string) {
 }
 
 // wantRefusal checks that the error names file and the cause, and does not repeat the API token.
-func (f *textFiles) wantRefusal(credentials, ca, file string) {
+func (f *textFiles) wantRefusal(credentials, ca, file, cause string) {
 	f.x.Helper()
 	line := f.start(credentials, ca).next()
-	isExplained := strings.Contains(line, file) && strings.Contains(line, "save the file as UTF-8")
+	isExplained := strings.Contains(line, file) && strings.Contains(line, cause)
 	if !strings.HasPrefix(line, "failed ") || !isExplained {
-		f.x.Fatalf("the driver says %q, want a failure that asks to save %s as UTF-8", line, file)
+		f.x.Fatalf("the driver says %q, want a failure with %s and %q", line, file, cause)
 	}
 	if strings.Contains(strings.ReplaceAll(line, "\x00", ""), f.token) {
 		f.x.Fatalf("%q contains the API token", line)
@@ -102,7 +102,16 @@ func refusesOtherEncodings(x *trial) {
 			f.wantLock(save(f.credentials), save(f.ca))
 			continue
 		}
-		f.wantRefusal(save(f.credentials), f.ca, f.credentialsFile)
-		f.wantRefusal(f.credentials, save(f.ca), f.caFile)
+		f.wantRefusal(save(f.credentials), f.ca, f.credentialsFile, "save the file as UTF-8")
+		f.wantRefusal(f.credentials, save(f.ca), f.caFile, "save the file as UTF-8")
 	}
+}
+
+func refusesLargeFiles(x *trial) {
+	const limit, cause = 4 << 20, "at most 4194304 bytes"
+	f := x.useTextFiles()
+	padded := func(text string, size int) string { return text + strings.Repeat("\n", size-len(text)) }
+	f.wantLock(padded(f.credentials, limit), f.ca)
+	f.wantRefusal(padded(f.credentials, limit+1), f.ca, f.credentialsFile, cause)
+	f.wantRefusal(f.credentials, padded(f.ca, limit+1), f.caFile, cause)
 }

@@ -76,6 +76,7 @@ var scenarios = []struct {
 	{name: "trusts an intermediate CA without its root", run: trustsIntermediateCA, closed: true},
 	{name: "reads UTF-8 with a byte order mark and any line ends", run: readsUTF8, closed: true},
 	{name: "refuses files in other encodings", run: refusesOtherEncodings, closed: true},
+	{name: "refuses files above 4 MiB", run: refusesLargeFiles, closed: true},
 	{name: "learns the voters, and outlives the node that it was given", run: learnsVoters, closed: true},
 	{name: "learns nothing through a proxy, or beside one", run: keepsToProxy, closed: true},
 	{name: "learns nothing if it trusts another CA", run: keepsToAddressesWithOtherCA, closed: true},

@@ -10,12 +10,11 @@ import ssl
 import time
 from contextlib import suppress
 from functools import partial
-from pathlib import Path
 from typing import Any, Callable, Sequence
 from urllib.parse import urlsplit
 
 from ._errors import Error
-from ._text import decode
+from ._text import decode, read_bytes
 
 SECRET = re.compile(r"lockd_[\w-]{48}|lockd_key_[0-9a-f]{8}\.|PRIVATE KEY-----")
 LOCAL_CLUSTER = ["http://127.0.0.1:7410", "http://127.0.0.1:7420", "http://127.0.0.1:7430"]
@@ -38,7 +37,7 @@ now = real_clock()  # monotonic, and it also runs while the machine is suspended
 def read_credentials(source: str) -> dict[str, Any]:
     text = source.strip().lstrip("\ufeff").lstrip()
     try:
-        found = json.loads(text if text.startswith("{") else decode(source, Path(source).read_bytes()).strip())
+        found = json.loads(text if text.startswith("{") else decode(source, read_bytes(source)).strip())
         return {**found, "token": found["token"]}
     except (OSError, ValueError, KeyError, TypeError) as error:
         why = getattr(error, "strerror", "cut off or invalid")  # never the token
@@ -109,7 +108,7 @@ class Cluster:
         self.voters: list[str] = []  # in lower case
 
     def _read_ca(self, credentials: dict[str, Any]) -> bytes:
-        return Path(self._ca_file).read_bytes() if self._ca_file else (credentials.get("ca") or "").encode()
+        return read_bytes(self._ca_file) if self._ca_file else (credentials.get("ca") or "").encode()
 
     def _trust(self, ca: bytes) -> ssl.SSLContext:
         return trust(self._ca_file, ca) if self._ca_file else new_context(cadata=ca.decode())

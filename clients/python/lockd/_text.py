@@ -6,6 +6,17 @@ import re
 
 from ._errors import Error
 
+MAX_BYTES = 4 << 20
+
+
+def read_bytes(path: str) -> bytes:
+    """Reads a file, which may be a pipe or a device. It raises Error for more than MAX_BYTES."""
+    with open(path, "rb") as file:
+        raw = file.read(MAX_BYTES + 1)
+    if len(raw) > MAX_BYTES:
+        raise Error(f"{path} is too large: at most {MAX_BYTES} bytes are allowed")
+    return raw
+
 
 def decode(path: str, raw: bytes) -> str:
     """Decodes UTF-8, without byte order marks and with line feeds as line ends. It raises Error for other text."""

@@ -8,14 +8,18 @@ import java.nio.charset.StandardCharsets;
 
 /** Reads files that a person may have saved. */
 final class TextFile {
-    private static final int MAX_BYTES = 8 << 20;
+    private static final int MAX_BYTES = 4 << 20;
 
     private TextFile() { }
 
     /** Reads UTF-8, without byte order marks and with line feeds as line ends. It throws for other text. */
     static String read(String path) throws IOException {
         try (var file = new FileInputStream(path)) {
-            String text = decode(file.readNBytes(MAX_BYTES)).replaceAll("\r\n?", "\n");
+            byte[] raw = file.readNBytes(MAX_BYTES + 1);
+            if (raw.length > MAX_BYTES) {
+                throw new IOException(path + " is too large: at most " + MAX_BYTES + " bytes are allowed");
+            }
+            String text = decode(raw).replaceAll("\r\n?", "\n");
             return text.replaceAll("(?m)^\uFEFF+", ""); // in a bundle of CAs, each part may begin with a mark
         } catch (CharacterCodingException e) {
             throw new IOException(path + ": the text is not valid; save the file as UTF-8", e);
