@@ -87,7 +87,8 @@ func (c *cursor) hasTooManyStrays() bool { return c.line-c.accepted > maxStrayLi
 func (c *cursor) finish(report *Report) error {
 	switch err := c.scanner.Err(); {
 	case errors.Is(err, bufio.ErrTooLong):
-		return fmt.Errorf("%s:%d: the line is longer than %d KiB, so it is not a record", c.name, c.line+1, maxLineBytes>>10)
+		return fmt.Errorf("%s:%d: the line is longer than %d KiB, so it is not a record",
+			c.name, c.line+1, maxLineBytes>>10)
 	case err != nil:
 		return fmt.Errorf("%s:%d: %w", c.name, c.line+1, err)
 	case c.hasTooManyStrays():

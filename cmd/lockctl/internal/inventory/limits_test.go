@@ -21,6 +21,7 @@ func repeat(count int, format string) string {
 func TestASmallFileThatExpandsIsRefusedBeforeItTakesMemory(t *testing.T) {
 	const many, mostPerByte = 3000, 2000
 	const expanded = "exceeds 32 MiB when its aliases are expanded"
+	const repeated = "exceeds 32 MiB when each row repeats"
 	for name, c := range map[string]struct{ text, want string }{
 		"a wide template": {".t: &t {" + repeat(many, "k$N: v,") + "}\n" + repeat(many, "lab/$N: *t\n"), expanded},
 		"a long list": {
@@ -32,10 +33,10 @@ func TestASmallFileThatExpandsIsRefusedBeforeItTakesMemory(t *testing.T) {
 		"a chain of merges": {"lab/0: &a0 {k: v}\n" + repeat(many, "lab/$N: &a$N {<<: *a$P, k$N: v}\n"), expanded},
 		"doubling lists":    {".a0: &a0 [v]\n" + repeat(100, ".a$N: &a$N [*a$P, *a$P]\n") + "lab/a: {}\n", expanded},
 		"short rows": {
-			"ref" + repeat(many, ",c$N") + "\n" + repeat(many, "lab/$N\n"), "exceeds 32 MiB when each row repeats",
+			"ref" + repeat(many, ",c$N") + "\n" + repeat(many, "lab/$N\n"), repeated,
 		},
 		"a long heading": {
-			"ref," + repeat(many, "long word") + "\n" + repeat(many, "lab/$N,\n"), "exceeds 32 MiB when each row repeats",
+			"ref," + repeat(many, "long word") + "\n" + repeat(many, "lab/$N,\n"), repeated,
 		},
 		"many columns": {"ref" + repeat(maxColumns, ",c") + "\nlab/a\n", "more than 16384 columns"},
 	} {

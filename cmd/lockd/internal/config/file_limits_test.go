@@ -14,7 +14,7 @@ func TestAFileWithTooManyKeysIsRefusedBeforeTheyAreCompared(t *testing.T) {
 	} {
 		var err error
 		allocations := testing.AllocsPerRun(1, func() { _, err = (&configFile{path: "f", text: text}).entries() })
-		if err == nil || !strings.Contains(err.Error(), "f has more than 200 keys and aliases") || allocations > 100*many {
+		if err == nil || !strings.Contains(err.Error(), "f has more than 200 keys") || allocations > 100*many {
 			t.Errorf("%.20q: %v allocations, %.200v", text, allocations, err)
 		}
 	}
