@@ -8,7 +8,7 @@ import (
 )
 
 // View is one version of a table. It never changes, and any number of goroutines may
-// read it. Callers must not change what its methods return.
+// read it, unless it is Restricted. Callers must not change what its methods return.
 type View struct {
 	// state is a *state. Go compiles the generic trees again in each package that can see their types,
 	// which takes seconds. So no field, signature or inlined method of View may name them; that is the
@@ -16,6 +16,11 @@ type View struct {
 	state any
 	// nextReadable is nil unless the view is Restricted.
 	nextReadable func(Name) (Name, bool)
+	// previews caches firstMatches, because most requests of a queue have the same selector. It is nil unless the
+	// view is Restricted.
+	previews map[poolKey][]Name
+	// blockers caches BlockedBy in the same way, because a list shows a request at each of its names.
+	blockers map[*Request]Blockers
 }
 
 func stateIn(v *View) *state { return v.state.(*state) }
@@ -23,8 +28,12 @@ func stateIn(v *View) *state { return v.state.(*state) }
 // Restricted returns the view for a reader who may not read all names. Its methods Names, RunHolds and
 // BlockedBy leave out the others, without looking at each. nextReadable returns the first
 // name that the reader may read, at or after the given one, in the order of kind and text.
+// The result is for one goroutine and one response.
 func (v *View) Restricted(nextReadable func(Name) (Name, bool)) *View {
-	return &View{v.state, nextReadable}
+	return &View{
+		state: v.state, nextReadable: nextReadable,
+		previews: make(map[poolKey][]Name), blockers: make(map[*Request]Blockers),
+	}
 }
 
 func (v *View) seek(from Name) (Name, bool) {
@@ -92,14 +101,14 @@ type Blockers struct {
 	BlockedBy []Owner
 	// At has for each of them the text of a name at which it is in the way. It is nil for a deferred request.
 	At []string
-	// Closed has the first names in its way that a hold keeps blocked although it has ended.
-	Closed []string
 	// More says that there are more, or that the search was ended because it took long.
 	More bool
 	// Hidden says that the request also waits at names that the reader may not read.
 	Hidden bool
 	// FrozenBy are the first MaxBlockers freezes in its way.
 	FrozenBy []FreezeRecord
+	// Ended are the first MaxBlockers holds in its way that have no run, and only keep their name blocked.
+	Ended []*Hold
 }
 
 // Size counts the records of a version.
@@ -195,8 +204,20 @@ func (v *View) BlockedBy(r *Request) Blockers {
 	if r.Deferred {
 		return Blockers{BlockedBy: []Owner{r.Owner()}}
 	}
+	found, isKnown := v.blockers[r]
+	if isKnown {
+		return found
+	}
+	found = v.findBlockers(r)
+	if v.blockers != nil {
+		v.blockers[r] = found
+	}
+	return found
+}
+
+func (v *View) findBlockers(r *Request) Blockers {
 	s := stateIn(v)
-	b := blockerSearch{claim: s.claimOf(s.resolve(r, MaxBlockers+1))}
+	b := blockerSearch{claim: s.claimOf(v.preview(r))}
 	b.frozen = s.newFrozenFilter(maxLooks)
 	for i, w := range b.joinedWants {
 		switch {
@@ -254,10 +275,11 @@ func (b *blockerSearch) addFreezes(freezes []FreezeRecord) {
 	}
 }
 
-// ownerOf returns the run of a hold that is in the way. If the hold has ended, it adds the name.
+// ownerOf returns the run of a hold that is in the way. If the hold has ended, it adds it to those found.
 func (b *blockerSearch) ownerOf(h *Hold) Owner {
-	if h.Run == "" && len(b.found.Closed) < MaxBlockers && !slices.Contains(b.found.Closed, h.Name.Text) {
-		b.found.Closed = append(b.found.Closed, h.Name.Text)
+	isSame := func(other *Hold) bool { return other.Token == h.Token }
+	if h.Run == "" && len(b.found.Ended) < MaxBlockers && !slices.ContainsFunc(b.found.Ended, isSame) {
+		b.found.Ended = append(b.found.Ended, h)
 	}
 	return h.Owner()
 }
