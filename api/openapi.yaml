@@ -2526,6 +2526,7 @@ components:
         more_blockers: {$ref: '#/components/schemas/MoreBlockers'}
         frozen_by: {$ref: '#/components/schemas/FrozenBy'}
         blocked_at: {type: array, items: {type: string}, description: 'The reference at which each run in blocked_by is in the way. Absent if that is this one for all'}
+        blocked_refs: {type: array, items: {type: string}, description: The first other references in its way that stay blocked after their holds have ended}
         client: {$ref: '#/components/schemas/ClientInfo'}
         promoted_by: {$ref: '#/components/schemas/BrokenBy'}
     SameRun: {type: boolean, description: 'The same run is at work elsewhere: another client holds or waits for the name with this run id (rule 32)'}
@@ -2948,6 +2949,11 @@ components:
         blocked_by: {$ref: '#/components/schemas/BlockedBy'}
         more_blockers: {$ref: '#/components/schemas/MoreBlockers'}
         frozen_by: {$ref: '#/components/schemas/FrozenBy'}
+        ended_holds:
+          type: array
+          maxItems: 10
+          items: {$ref: '#/components/schemas/NamedHold'}
+          description: The first holds in the way that have ended, and still keep their name blocked
         reason: {$ref: '#/components/schemas/Reason'}
         client: {$ref: '#/components/schemas/ClientInfo'}
         promoted_by: {$ref: '#/components/schemas/BrokenBy'}

@@ -8,7 +8,7 @@ import (
 )
 
 // View is one version of a table. It never changes, and any number of goroutines may
-// read it. Callers must not change what its methods return.
+// read it, unless it is Restricted. Callers must not change what its methods return.
 type View struct {
 	// state is a *state. Go compiles the generic trees again in each package that can see their types,
 	// which takes seconds. So no field, signature or inlined method of View may name them; that is the
@@ -16,6 +16,11 @@ type View struct {
 	state any
 	// nextReadable is nil unless the view is Restricted.
 	nextReadable func(Name) (Name, bool)
+	// previews caches firstMatches, because most requests of a queue have the same selector. It is nil unless the
+	// view is Restricted.
+	previews map[poolKey][]Name
+	// blockers caches BlockedBy in the same way, because a list shows a request at each of its names.
+	blockers map[*Request]Blockers
 }
 
 func stateIn(v *View) *state { return v.state.(*state) }
@@ -23,8 +28,12 @@ func stateIn(v *View) *state { return v.state.(*state) }
 // Restricted returns the view for a reader who may not read all names. Its methods Names, RunHolds and
 // BlockedBy leave out the others, without looking at each. nextReadable returns the first
 // name that the reader may read, at or after the given one, in the order of kind and text.
+// The result is for one goroutine and one response.
 func (v *View) Restricted(nextReadable func(Name) (Name, bool)) *View {
-	return &View{v.state, nextReadable}
+	return &View{
+		state: v.state, nextReadable: nextReadable,
+		previews: make(map[poolKey][]Name), blockers: make(map[*Request]Blockers),
+	}
 }
 
 func (v *View) seek(from Name) (Name, bool) {
@@ -98,6 +107,8 @@ type Blockers struct {
 	Hidden bool
 	// FrozenBy are the first MaxBlockers freezes in its way.
 	FrozenBy []FreezeRecord
+	// Ended are the first MaxBlockers holds in its way that have no run, and only keep their name blocked.
+	Ended []*Hold
 }
 
 // Size counts the records of a version.
@@ -193,8 +204,20 @@ func (v *View) BlockedBy(r *Request) Blockers {
 	if r.Deferred {
 		return Blockers{BlockedBy: []Owner{r.Owner()}}
 	}
+	found, isKnown := v.blockers[r]
+	if isKnown {
+		return found
+	}
+	found = v.findBlockers(r)
+	if v.blockers != nil {
+		v.blockers[r] = found
+	}
+	return found
+}
+
+func (v *View) findBlockers(r *Request) Blockers {
 	s := stateIn(v)
-	b := blockerSearch{claim: s.claimOf(s.resolve(r, MaxBlockers+1))}
+	b := blockerSearch{claim: s.claimOf(v.preview(r))}
 	b.frozen = s.newFrozenFilter(maxLooks)
 	for i, w := range b.joinedWants {
 		switch {
@@ -205,10 +228,10 @@ func (v *View) BlockedBy(r *Request) Blockers {
 				if s.passes(r, h, w.Name) {
 					return Owner{}
 				}
-				return h.Owner()
+				return b.ownerOf(h)
 			})
 			if s.isFull(b.claim, i) {
-				s.sharers(w.Name, func(h *Hold) bool { return b.look(h.Owner(), w.Name.Text) })
+				s.sharers(w.Name, func(h *Hold) bool { return b.look(b.ownerOf(h), w.Name.Text) })
 			}
 		default:
 			b.found.Hidden = true
@@ -250,6 +273,15 @@ func (b *blockerSearch) addFreezes(freezes []FreezeRecord) {
 			b.found.FrozenBy = append(b.found.FrozenBy, f)
 		}
 	}
+}
+
+// ownerOf returns the run of a hold that is in the way. If the hold has ended, it adds it to those found.
+func (b *blockerSearch) ownerOf(h *Hold) Owner {
+	isSame := func(other *Hold) bool { return other.Token == h.Token }
+	if h.Run == "" && len(b.found.Ended) < MaxBlockers && !slices.ContainsFunc(b.found.Ended, isSame) {
+		b.found.Ended = append(b.found.Ended, h)
+	}
+	return h.Owner()
 }
 
 // look adds a run that is in the way at a name, and reports whether the search goes on.

@@ -10,12 +10,13 @@ import {
   blockedUntil, brokenBy, commands, details, duration, endOf, fact, hasEnded, holder, joined, linked, nameText, number,
   passes, path, program, rule, sub, text, time,
 } from "./format.js";
-import { askToFreeze, askToMoveEnd, askToUnfreeze, freezeFacts, freezeInBrief, withoutStandIn } from "./freeze.js";
+import { askToFreeze, askToMoveEnd, askToUnfreeze, freezeFacts, freezeInBrief } from "./freeze.js";
 import { graph } from "./graph.js";
 import { askToExtend, askToHold, askToRelease, askToWithdraw, mayRelease, mayWithdraw } from "./hold.js";
 import { readInventory } from "./inventory.js";
 import { jobsInBrief } from "./jobs.js";
 import { isKnown, mayRead } from "./names.js";
+import { withoutStandIn } from "./obstacles.js";
 import { queue } from "./queue.js";
 import { trackRecord } from "./record.js";
 import { countUses, useCounts } from "./resources.js";
@@ -41,19 +42,20 @@ export async function lock(name, status, access) {
   const frozenBelow = below?.freezes?.filter((freeze) => freeze.ref.startsWith(`${state.ref}/`)) ?? [];
   const isTree = state.holders.some((hold) => hold.scope === "tree");
   const unknown = await unknownWarning(state, endings, references);
-  const idle = consistency ? "not known to be held" : unknown ? "unknown" : group?.jobs[0]?.ref === nameText(state) ? "not running" : "free";
+  const free = group?.jobs[0]?.ref === nameText(state) ? "not running" : "free";
+  const idle = consistency ? "not known to be held" : unknown ? "unknown" : free;
   const holdActions = (hold) => [
     !consistency && mayRelease(hold, access) && button("primary", "Release …", () => askToRelease(name, hold)),
     mayLock && mayRelease(hold, access) && button("plain", "Change expiry …", () => askToExtend(name, hold)),
     mayBreak && !mayRelease(hold, access) && isLiftable(hold) &&
       button("primary", "Release …", () => askToLift(name, hold)),
     mayBreak &&
-      button("danger", "Break …", () => askToBreak(name, hold, { state, level: status.level })),
+      button("danger", "Break …", () => askToBreak(name, hold, { level: status.level })),
   ];
   const blockedNotice = (hold) => h("div", { class: "hold", "data-key": `blocked ${hold.token}` },
     blockedFacts(hold, endings),
     mayBreak && hold.min_hold_until &&
-      h("div", { class: "actions" }, button("plain", "Unblock …", () => askToUnblock(name, hold, state, endings))));
+      h("div", { class: "actions" }, button("plain", "Unblock …", () => askToUnblock(name, hold, endings))));
   const leaveAction = (wait) => (!consistency && name.ref && mayWithdraw(wait, access)
     ? button("plain", "Stop waiting …", () => askToWithdraw(name, wait))
     : mayBreak && button("plain", "Take it out of the queue …", () => askToRemove(name, wait)));

@@ -1,7 +1,6 @@
 // The devices: which are free, in use or out of service, and their one queue. They come from the node's own table.
 
 import { address, linkToLock } from "./address.js";
-import { get } from "./api.js";
 import { askToBreak, askToLift, isLiftable } from "./break.js";
 import { h } from "./dom.js";
 import {
@@ -37,7 +36,8 @@ export async function resources(status, access) {
   if (devices.length + queue.length === 0) return [head, empty(search || group)];
   const byTile = { ...Object.groupBy(devices, stateOf), failing: devices.filter((device) => device.failing) };
   const { shown, links } = pageOf(Object.hasOwn(tiles, state) ? byTile[state] ?? [] : devices);
-  const shownTiles = Object.entries(tiles).filter(([id]) => !rareTiles.includes(id) || byTile[id]?.length || state === id);
+  const shownTiles = Object.entries(tiles)
+    .filter(([id]) => !rareTiles.includes(id) || byTile[id]?.length || state === id);
   return [
     head,
     h("div", { class: "tiles states" }, shownTiles.map(([id, label]) => stateTile(id, label, id, byTile[id]?.length)),
@@ -77,14 +77,15 @@ function actions({ ref, state, may, freezes = [] }, hold, { level }, access) {
   const name = { ref }, mayBreak = may === "break", mayLock = mayBreak || may === "lock";
   const persistent = hold?.ref === ref && hold.run_id && !hold.session && hold;
   const isOwn = persistent && mayRelease(hold, access), freeze = freezes.find((other) => other.ref === ref);
-  const takeAway = async () =>
-    askToBreak(name, hold, { state: await get("locks", name), level, reason: "back in service" });
+  const takeAway = () => askToBreak(name, hold, { level, reason: "back in service" });
   const bringBack = isOwn ? button("Release", () => askToRelease(name, hold))
     : persistent && mayBreak && (isLiftable(hold)
       ? button("Release", () => askToLift(name, hold, "back in service")) : button("Break", takeAway));
   const borrow = mayLock && !isOwn && state !== "out_of_service" && button("Borrow", () => askToBorrow(name));
-  const freezing = freeze ? button("Unfreeze", () => askToUnfreeze(freeze)) : button("Freeze", () => askToFreezeDevice(name));
-  return separated(" ", [borrow, bringBack, mayBreak ? freezing : mayLock && !freeze && takeOut(name, persistent, isOwn)]);
+  const freezing = mayBreak && (freeze
+    ? button("Unfreeze", () => askToUnfreeze(freeze)) : button("Freeze", () => askToFreezeDevice(name)));
+  const holding = may === "lock" && !freeze && takeOut(name, persistent, isOwn);
+  return separated(" ", [borrow, bringBack, freezing, holding]);
 }
 
 // takeOut is for a user who cannot freeze. hold is the persistent one on the resource, if it has one.

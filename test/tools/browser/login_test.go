@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -69,7 +70,8 @@ func TestASignInWorksAtEveryNodeUntilItsSignOut(t *testing.T) {
 	b.sees("#user", "^anna")
 	b.sees("#health", "live")
 	for _, n := range c.Nodes {
-		if alone, both := l.replay(t, n, "Cookie"), l.replay(t, n, "Cookie", api.HeaderPageKey); alone != 401 || both != 200 {
+		alone, both := l.replay(t, n, "Cookie"), l.replay(t, n, "Cookie", api.HeaderPageKey)
+		if alone != 401 || both != 200 {
 			t.Errorf("the cookie alone gets %d, and with its key %d", alone, both)
 		}
 	}
@@ -98,9 +100,10 @@ func TestASignOutNeedsNoNode(t *testing.T) {
 	c, b := newCluster(t), newBrowser(t)
 	b.open(c.link(c.Nodes[0], c.user("anna", "read *")))
 	b.sees("#user", "^anna")
-	c.Nodes[0].Kill()
+	c.Nodes[0].Signal(syscall.SIGSTOP)
 	b.click("#user button")
 	b.sees("#login", "This browser is signed out")
+	c.Nodes[0].Kill()
 	c.StartAll()
 	run(b, chromedp.Reload())
 	b.sees("body", "^lockd Sign in")

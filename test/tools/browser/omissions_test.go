@@ -16,7 +16,9 @@ func TestANameThatMayNotBeReadIsNotQuiet(t *testing.T) {
 	c, b := newCluster(t), newBrowser(t)
 	c.acquire("secret/db", "b", "runner", "deploy", "")
 	b.signIn(c, "anna", "read prod", "")
-	for _, view := range []string{"timeline&of=secret/db", "timeline&of=secret", "resources&group=secret", "jobs&group=secret"} {
+	for _, view := range []string{
+		"timeline&of=secret/db", "timeline&of=secret", "resources&group=secret", "jobs&group=secret",
+	} {
 		b.show("view=" + view)
 		b.sees("#list", "You may not read secret.* a rule such as read secret")
 		b.lacks("#list", "No hold, wait or freeze")
@@ -70,18 +72,21 @@ func TestUrgentItemsStayAndACutListCounts(t *testing.T) {
 
 func TestFiltersFindWhatThePageAndLockctlShow(t *testing.T) {
 	n, b := newPastNode(t, 0), newBrowser(t)
-	n.post("/v1/resources/set", `{"ref":"lab/dev-10","labels":{"os":"android","ports":"usb hdmi","model":"Galaxy S24"}}`)
+	n.post("/v1/resources/set",
+		`{"ref":"lab/dev-10","labels":{"os":"android","ports":"usb hdmi","model":"Galaxy S24"}}`)
 	n.post("/v1/resources/set", `{"ref":"lab/dev-2","labels":{"os":"android","hw":"iPhone15,2","note":"a,b=c"}}`)
 	b.open(n.url)
 	for _, c := range [][2]string{
 		{"", "lab/dev-2 lab/dev-10"}, {"os=android,ports~=usb", "lab/dev-10"}, {"hw=iPhone15,2", "lab/dev-2"},
 		{"model=Galaxy S24", "lab/dev-10"}, {"note=a,,b=c", "lab/dev-2"}, {"os=android model=Galaxy S24", "lab/dev-10"},
-		{"dev-2 os=android, model!=Galaxy S24", "lab/dev-2"}, {"os=ios", ""},
+		{"dev-2 os=android, model!=Galaxy S24", "lab/dev-2"}, {"os=", "lab/dev-2 lab/dev-10"}, {"os=ios", ""},
 	} {
 		b.show("view=resources&search=" + url.QueryEscape(c[0]))
 		b.sees("#list .name", "^"+c[1]+"$")
 	}
 	b.sees("#list", "^With os=ios No device")
+	b.show("view=resources&search=" + url.QueryEscape("ports~=usb hdmi"))
+	b.sees("#health, #list", "· live .*a condition for each word")
 
 	n.lose("lost")
 	n.start("job-10", "r1", "")
@@ -134,7 +139,8 @@ func TestADeviceOffersOnlyActionsThatWork(t *testing.T) {
 	b.sees(row("lab/kept"), "for longer, have it released or frozen")
 	b.look("long-name")
 	run(b, chromedp.EmulateViewport(375, 667))
-	const fit = `[...document.querySelectorAll("#list button")].every(e => e.getBoundingClientRect().right <= innerWidth)`
+	const fit = `[...document.querySelectorAll("#list button")].
+		every(e => e.getBoundingClientRect().right <= innerWidth)`
 	if b.evaluate(fit) != "true" {
 		t.Error("a button has left the screen")
 	}

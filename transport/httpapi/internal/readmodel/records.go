@@ -96,6 +96,12 @@ func (t *tableReader) waiters(waiters []gate.QueuedRequest) []api.Wait {
 			wait.BlockedAt = w.At
 			t.size += len(strings.Join(w.At, ""))
 		}
+		for _, h := range w.Ended {
+			if closed := h.Name.Text; closed != w.Name.Text && !slices.Contains(wait.BlockedRefs, closed) {
+				wait.BlockedRefs = append(wait.BlockedRefs, closed)
+				t.size += len(closed)
+			}
+		}
 		if w.Request.Any > 0 && wait.Where == nil {
 			wait.PoolSize = len(w.Request.Wants)
 		}
