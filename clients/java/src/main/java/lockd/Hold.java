@@ -7,8 +7,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 
 /**
- * A request and what it was granted, until it is given back. Each hold has a session of its own. Closing that ends the
- * hold, the waiting request and any late copy of it. clients/DESIGN.md has the table of its phases.
+ * A request and what it was granted, until it is given back. No other hold uses its session meanwhile. Closing that
+ * ends the hold, the waiting request and any late copy of it. clients/DESIGN.md has the table of its phases.
  */
 final class Hold {
     /** If no node works on a release for that long, it goes on in the background. */
@@ -16,7 +16,7 @@ final class Hold {
     private static final long REVIEW_MS = 500;
     private static final String NO_CLAIM = "released without a claim of success";
 
-    /** The phases in their order. A hold only moves back if its release runs out of memory. */
+    /** The phases in their order. A hold only moves back if another thread must continue its release. */
     private enum Phase {
         WAITING,
         /** The grant has arrived. The other locks of the run learn of it before the program does. */
@@ -45,6 +45,8 @@ final class Hold {
     /** The thread that a loss interrupts, or null. */
     private volatile Thread holder;
     private volatile Session session;
+    /** The last number that former locks have used in the session, or 0. */
+    private volatile long formerSeq;
     /** Is empty until the phase is HELD. */
     private volatile List<Json> grants = List.of();
     /** Changes only under the monitor. */
@@ -59,19 +61,23 @@ final class Hold {
     /** The program was told of a loss only because the client or the JVM shuts down. */
     private boolean isLostByShutdown;
 
-    Hold(Cluster cluster, Sender sender, Runs runs, Request request, long timeoutMs, Users users) {
+    Hold(Cluster cluster, Sender sender, Runs runs, Request request, long timeoutMs, Users users, IdleSessions idle) {
         this.cluster = cluster;
         this.sender = sender;
         this.runs = runs;
         this.request = request;
         this.users = users;
-        release = new Release(this, timeoutMs);
+        release = new Release(this, timeoutMs, idle);
         holder = users.owner();
         runId = request.options().runId != null ? request.options().runId : "java-" + UUID.randomUUID();
     }
 
     Cluster cluster() {
         return cluster;
+    }
+
+    Sender sender() {
+        return sender;
     }
 
     Runs runs() {
@@ -95,6 +101,14 @@ final class Hold {
         return session;
     }
 
+    long formerSeq() {
+        return formerSeq;
+    }
+
+    long seq(Command command) {
+        return formerSeq + command.ordinal() + 1;
+    }
+
     Thread holder() {
         return holder;
     }
@@ -116,7 +130,7 @@ final class Hold {
         return loss.future();
     }
 
-    /** Completes when the session is closed, or left to expire. */
+    /** Completes when the session is closed, idle, or left to expire. */
     CompletableFuture<Void> ended() {
         return ended;
     }
@@ -133,9 +147,26 @@ final class Hold {
 
     void open(Json settings, Deadline deadline) throws InterruptedException {
         cluster.ticker().after(REVIEW_MS, this::review);
-        session = Session.open(cluster, sender, settings, deadline, cancellation,
-                () -> cluster.threads().execute(() -> lose(Session.GONE)));
+        session = Session.open(cluster, sender, settings, deadline, cancellation, this::noteSessionLoss);
         runs.claim(this, request.names());
+    }
+
+    /** Is {@link #open} with a session from {@link IdleSessions#take}. */
+    void reuse(Session idle) {
+        formerSeq = idle.usedSeq();
+        session = idle;
+        idle.attach(this::noteSessionLoss);
+        cluster.ticker().after(REVIEW_MS, this::review);
+        runs.claim(this, request.names());
+    }
+
+    /** Lets a clean release leave the session open for the next lock. Call it before the program gets the lock. */
+    void allowReuse() {
+        release.allowReuse();
+    }
+
+    private void noteSessionLoss() {
+        cluster.threads().execute(() -> lose(Session.GONE));
     }
 
     /** Resumes a release, or the report of a loss, that has run out of memory. */
@@ -174,7 +205,7 @@ final class Hold {
             check();
             grants = granted;
             phase = Phase.HELD;
-            cluster.watcher().add(session);
+            cluster.watcher().add(this);
         }
     }
 
@@ -265,7 +296,7 @@ final class Hold {
 
     /** Gives the lock back, and throws if it was lost. That exception replaces an interrupt that is still pending. */
     void release(Outcome reported, String error) {
-        boolean isFirst = end(reported, error);
+        boolean isFirst = end(reported, error, true);
         awaitEnd();
         synchronized (this) {
             loss.clearInterrupt();
@@ -281,28 +312,37 @@ final class Hold {
 
     /** Begins to give back a lock that the program has not released. */
     void endUnclaimed() {
-        end(Outcome.UNCLAIMED, null);
+        end(Outcome.UNCLAIMED, null, false);
     }
 
     /** Begins to give back a request, or a grant that the program never got. */
     void endUndelivered() {
-        end(Outcome.NEVER_DELIVERED, null);
+        end(Outcome.NEVER_DELIVERED, null, false);
     }
 
     /** Begins to give everything back, and reports whether this call has decided the outcome. */
-    private boolean end(Outcome reported, String error) {
+    private boolean end(Outcome reported, String error, boolean mayWait) {
         boolean isFirst;
+        boolean sendsHere;
         synchronized (this) {
             isFirst = !isEnding();
             if (isFirst) {
                 try {
                     decideOutcome(reported, error);
-                    release.noteProgress();
+                    release.begin();
                 } finally {
                     phase = Phase.RELEASE_PENDING; // with a full heap, review does the rest
                 }
             }
-            startRelease();
+            sendsHere = mayWait && isFirst && release.isInSeries() && outcome != Outcome.NEVER_DELIVERED;
+            if (sendsHere) {
+                phase = Phase.RELEASING;
+            } else {
+                startRelease();
+            }
+        }
+        if (sendsHere) {
+            releaseHere();
         }
         if (isFirst && outcome == Outcome.FAILURE && reported != Outcome.FAILURE) {
             Log.warn("no success is recorded for " + names() + ": it was " + NO_CLAIM + ", which counts as a failure; "
@@ -344,9 +384,27 @@ final class Hold {
             phase = Phase.DONE;
             return;
         }
-        cluster.watcher().remove(session);
+        cluster.watcher().remove(this);
         cluster.threads().execute(this::finish);
         phase = Phase.RELEASING;
+    }
+
+    /** Saves two switches between threads. A release that is late or fails continues in the background. */
+    private void releaseHere() {
+        boolean isConfirmed = false;
+        try {
+            cluster.watcher().remove(this);
+            isConfirmed = release.tryBriefly(outcome, failure);
+        } finally {
+            if (isConfirmed) {
+                finish();
+            } else {
+                synchronized (this) {
+                    phase = Phase.RELEASE_PENDING;
+                    startRelease();
+                }
+            }
+        }
     }
 
     private void finish() {
