@@ -37,7 +37,7 @@ func TestLockctlTellsOfOldCredentials(t *testing.T) {
 	if _, said := current.run(0, "key", "list"); said != "" {
 		t.Errorf("current credentials: %s", said)
 	}
-	misnamed := strings.Replace(given.URL, "127.0.0.1", "localhost", 1) // its certificate lacks that name
+	misnamed := strings.Replace(given.URL, "127.0.0.1", "0.0.0.0", 1) // reaches the node, whose certificates lack it
 	verdict, _ := current.run(1, append(lenientCheck, "--addr", c.URLs()+","+misnamed)...)
 	if !strings.Contains(verdict, "x509") {
 		t.Errorf("with a name that the certificate lacks, check says %s", verdict)

@@ -101,7 +101,7 @@ func addInterrupted(s *scene) {
 func rotateInterrupted(s *scene) {
 	file := s.addUser()
 	out := s.interrupt(s.n1, "POST /v1/users/ci/rotate", binaries.Lockctl(), "user", "rotate", "ci", "--file", file+"2")
-	s.wantWords(out, "another rotation would revoke")
+	s.wantWords(out, "another rotation revokes it")
 	s.lockctl(s.n1, 0, "", "list", "--credentials", file)
 }
 
@@ -117,7 +117,7 @@ func rotateToFullDisk(s *scene) {
 	if rotate.Run() == nil {
 		s.Error("a lost token counts as success")
 	}
-	s.wantWords(out.String(), "another rotation would revoke")
+	s.wantWords(out.String(), "another rotation revokes it")
 	s.lockctl(s.n1, 0, "", "list", "--credentials", file)
 }
 
