@@ -35,6 +35,7 @@ final class Call {
     Runnable onSend = () -> { };
     /** The first attempt, if {@link Cluster#tryBriefly} has sent it. */
     Attempt sent;
+    private Json.Encoded encodedBody;
 
     Call(Kind kind, String method, String path, Json body, Deadline deadline) {
         this.kind = kind;
@@ -50,6 +51,14 @@ final class Call {
 
     static Call query(String path, Deadline deadline) {
         return new Call(Kind.QUERY, "GET", path, null, deadline);
+    }
+
+    /** Returns null if there is no body. */
+    Json.Encoded encodedBody() {
+        if (encodedBody == null && body != null) {
+            encodedBody = new Json.Encoded(body.toString());
+        }
+        return encodedBody;
     }
 
     Call from(Sender client) {

@@ -15,8 +15,9 @@ final class Checks {
     }
 
     static int range(String parameter, int value, int least, int most) {
-        require(least <= value && value <= most,
-                parameter + " must be from " + least + " to " + most + ", not " + value);
+        if (value < least || value > most) {
+            throw new IllegalArgumentException(parameter + " must be from " + least + " to " + most + ", not " + value);
+        }
         return value;
     }
 
@@ -32,8 +33,14 @@ final class Checks {
 
     /** Half of a surrogate pair would be sent as "?", which is another name. */
     static String name(String parameter, String value) {
-        require(!Objects.requireNonNull(value, parameter).isEmpty(), parameter + " must be a name, but is empty");
-        require(StandardCharsets.UTF_8.newEncoder().canEncode(value), parameter + " must be valid Unicode");
+        if (Objects.requireNonNull(value, parameter).isEmpty()) {
+            throw new IllegalArgumentException(parameter + " must be a name, but is empty");
+        }
+        for (int i = 0; i < value.length(); i += Character.charCount(value.codePointAt(i))) {
+            if (Character.getType(value.codePointAt(i)) == Character.SURROGATE) {
+                throw new IllegalArgumentException(parameter + " must be valid Unicode");
+            }
+        }
         return value;
     }
 

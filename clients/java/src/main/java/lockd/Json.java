@@ -1,6 +1,7 @@
 package lockd;
 
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -10,6 +11,9 @@ import java.util.Map;
 record Json(Map<String, Object> fields) {
     static final Json EMPTY = new Json(Map.of());
     private static final int USUAL_LENGTH = 256;
+
+    /** A value that is JSON already, and is written as it is. */
+    record Encoded(String text) { }
 
     static Json of(Object... pairs) {
         return EMPTY.with(pairs);
@@ -25,7 +29,11 @@ record Json(Map<String, Object> fields) {
         var copy = new LinkedHashMap<>(fields);
         for (int i = 0; i < pairs.length; i += 2) {
             Object value = pairs[i + 1];
-            copy.compute((String) pairs[i], (name, old) -> Boolean.FALSE.equals(value) ? null : value);
+            if (value == null || Boolean.FALSE.equals(value)) {
+                copy.remove(pairs[i]);
+            } else {
+                copy.put((String) pairs[i], value);
+            }
         }
         return new Json(copy);
     }
@@ -60,7 +68,13 @@ record Json(Map<String, Object> fields) {
 
     private static <T> List<T> elements(Object array, Class<T> type) {
         List<?> all = array instanceof List<?> list ? list : List.of();
-        return all.stream().filter(type::isInstance).map(type::cast).toList();
+        var found = new ArrayList<T>(all.size());
+        for (Object element : all) {
+            if (type.isInstance(element)) {
+                found.add(type.cast(element));
+            }
+        }
+        return found;
     }
 
     static Json parse(String text) throws IOException {
@@ -79,6 +93,8 @@ record Json(Map<String, Object> fields) {
             quote(text, out);
         } else if (value instanceof Json object) {
             object.writeTo(out);
+        } else if (value instanceof Encoded encoded) {
+            out.append(encoded.text);
         } else if (value instanceof List<?> array) {
             out.append('[');
             for (int i = 0; i < array.size(); i++) {

@@ -14,6 +14,7 @@ import java.util.regex.Pattern;
  */
 final class JsonReader {
     private static final int MAX_DEPTH = 32;
+    private static final int MAX_LONG_DIGITS = 18;
     private static final Pattern NUMBER = Pattern.compile("-?(0|[1-9]\\d*)(\\.\\d+)?([eE][+-]?\\d+)?");
     private static final Pattern CODE_UNIT = Pattern.compile("\\p{XDigit}{4}");
 
@@ -131,6 +132,18 @@ final class JsonReader {
     }
 
     private Number number() throws IOException {
+        int end = position;
+        while (end < text.length() && text.charAt(end) >= '0' && text.charAt(end) <= '9') {
+            end++;
+        }
+        int digits = end - position;
+        boolean isWhole = end < text.length() && ",}]".indexOf(text.charAt(end)) >= 0;
+        boolean isUsual = digits == 1 || digits > 1 && digits <= MAX_LONG_DIGITS && peek() != '0';
+        if (isWhole && isUsual) {
+            long value = Long.parseLong(text, position, end, 10);
+            position = end;
+            return value;
+        }
         String word = match(NUMBER);
         try {
             return Long.valueOf(word);

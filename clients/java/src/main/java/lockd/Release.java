@@ -4,7 +4,7 @@ import java.nio.ByteBuffer;
 import java.nio.CharBuffer;
 import java.nio.charset.CodingErrorAction;
 import java.nio.charset.StandardCharsets;
-import java.util.List;
+import java.util.ArrayList;
 
 /** Sends the outcome of a {@link Hold} to the cluster, and closes its session or leaves that to the next lock. */
 final class Release {
@@ -94,8 +94,10 @@ final class Release {
 
     private Json body(Outcome outcome, String failure) {
         String field = hold.request().nameField();
-        List<Json> gives = hold.grants().stream()
-                .map(grant -> Json.of(field, grant.text(field), "token", grant.number("token"))).toList();
+        var gives = new ArrayList<Json>();
+        for (Json grant : hold.grants()) {
+            gives.add(Json.of(field, grant.text(field), "token", grant.number("token")));
+        }
         Json names = gives.size() == 1 ? gives.get(0) : Json.of("refs", gives);
         return names.with("run_id", hold.runId(), "session", hold.session().id(), "seq", hold.seq(Command.RELEASE),
                 "close", !mayReuse, "failure", failure == null ? null : oneLine(failure),

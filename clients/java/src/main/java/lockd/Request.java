@@ -2,6 +2,7 @@ package lockd;
 
 import java.text.Normalizer;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 
@@ -23,20 +24,26 @@ record Request(boolean isKey, List<String> names, Json fields, LockOptions optio
 
     static Request forRefs(Collection<String> given, LockOptions options) {
         Checks.range("the number of refs", given.size(), 1, MAX_REFS);
-        List<String> refs = given.stream().map(ref -> Checks.name("each ref", ref)).toList();
-        List<String> names = refs.stream().map(Request::canonical).distinct().toList();
         // Limit 1 is a plain lock.
         Integer limit = options.limit != null && options.limit > 1 ? options.limit : null;
         String mode = options.shared || limit != null ? "shared" : "exclusive";
-        List<Json> wants = refs.stream()
-                .map(ref -> Json.of("ref", ref, "mode", mode, "scope", options.tree ? "tree" : "node")).toList();
+        var names = new ArrayList<String>();
+        var wants = new ArrayList<Json>();
+        for (String ref : given) {
+            String name = canonical(Checks.name("each ref", ref));
+            if (!names.contains(name)) {
+                names.add(name);
+            }
+            wants.add(Json.of("ref", ref, "mode", mode, "scope", options.tree ? "tree" : "node"));
+        }
         Json fields;
         if (options.where != null) {
-            Checks.require(refs.size() == 1, "where selects below one ref, not below " + refs.size());
+            Checks.require(wants.size() == 1, "where selects below one ref, not below " + wants.size());
             fields = wants.get(0).with("where", options.where, "any", options.any == null ? 1 : options.any);
-        } else {
-            Checks.require(options.any == null || options.any <= names.size(),
+        } else if (options.any != null && options.any > names.size()) {
+            throw new IllegalArgumentException(
                     "any must not exceed the number of different refs, which is " + names.size());
+        } else {
             fields = Json.of("refs", wants, "any", options.any);
         }
         fields = fields.with("limit", limit, "through", options.through, "also_through", options.alsoThrough);

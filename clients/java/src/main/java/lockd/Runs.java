@@ -1,11 +1,13 @@
 package lockd;
 
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * The locks of one client. An acquire with the run id and a name of another of them takes that lock's hold over
@@ -18,15 +20,28 @@ final class Runs {
 
     private final Map<String, Set<Hold>> byClaim = new HashMap<>();
     private final Map<Hold, List<String>> claims = new HashMap<>();
-    /** The holds that have had a rival at some time. */
-    private final Set<Hold> contested = new HashSet<>();
+    /** The holds that have had a rival at some time. It changes only under the monitor. */
+    private final Set<Hold> contested = ConcurrentHashMap.newKeySet();
 
     /** Sets the names that a hold has or asks for. It keeps them until {@link #remove}, after its release. */
-    synchronized void claim(Hold hold, List<String> names) {
+    void claim(Hold hold, List<String> names) {
+        var wanted = new ArrayList<String>(names.size());
+        for (String name : names) { // a run id contains no control characters
+            wanted.add(String.join("\n", hold.runId(), hold.request().nameField(), name));
+        }
+        setClaims(hold, wanted);
+    }
+
+    private synchronized void setClaims(Hold hold, List<String> wanted) {
         dropClaims(hold);
-        claims.put(hold, names.stream().map(name -> claimOf(hold, name)).toList());
-        claims.get(hold).forEach(claim -> byClaim.computeIfAbsent(claim, key -> new HashSet<>()).add(hold));
-        rivals(hold).forEach(rival -> contested.addAll(List.of(hold, rival)));
+        claims.put(hold, wanted);
+        for (String claim : wanted) {
+            Set<Hold> claimants = byClaim.computeIfAbsent(claim, key -> new HashSet<>());
+            claimants.add(hold);
+            if (claimants.size() > 1) {
+                contested.addAll(claimants);
+            }
+        }
     }
 
     synchronized void remove(Hold hold) {
@@ -34,14 +49,10 @@ final class Runs {
         contested.remove(hold);
     }
 
-    /** A run id contains no control characters. */
-    private static String claimOf(Hold hold, String name) {
-        return String.join("\n", hold.runId(), hold.request().nameField(), name);
-    }
-
     private void dropClaims(Hold hold) {
-        claims.getOrDefault(hold, List.of()).forEach(claim ->
-                byClaim.computeIfPresent(claim, (key, holds) -> holds.remove(hold) && holds.isEmpty() ? null : holds));
+        for (String claim : claims.getOrDefault(hold, List.of())) {
+            byClaim.computeIfPresent(claim, (key, holds) -> holds.remove(hold) && holds.isEmpty() ? null : holds);
+        }
         claims.remove(hold);
     }
 
@@ -50,7 +61,7 @@ final class Runs {
                 .filter(other -> other != hold).distinct().toList();
     }
 
-    synchronized boolean isContested(Hold hold) {
+    boolean isContested(Hold hold) {
         return contested.contains(hold);
     }
 

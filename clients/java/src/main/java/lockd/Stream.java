@@ -71,7 +71,7 @@ final class Stream implements WebSocket.Listener, AutoCloseable {
             boolean isAlone = pending.size() == 1;
             Executor writer = isAlone && wasAlone ? Runnable::run : threads;
             wasAlone = isAlone;
-            write(Json.of("id", id, "method", call.method, "path", call.path, "body", call.body), writer);
+            write(Json.of("id", id, "method", call.method, "path", call.path, "body", call.encodedBody()), writer);
         }
         answer.whenComplete((body, error) -> {
             if (pending.remove(id) != null && call.pollUntil != null) {

@@ -76,7 +76,7 @@ final class Transport {
             noteHttp(node, sender);
         }
         boolean isCounted = prefersHttp && free.tryAcquire();
-        if (isUrgent || isCounted || String.valueOf(call.body).length() > MAX_STREAM_BODY_LENGTH) {
+        if (isUrgent || isCounted || isTooLongForStream(call)) {
             return sendAlone(node, call, pollMs, isCounted ? 1 : 0);
         }
         var answer = new CompletableFuture<Json>();
@@ -92,6 +92,10 @@ final class Transport {
             }
         });
         return answer;
+    }
+
+    private static boolean isTooLongForStream(Call call) {
+        return call.body != null && call.encodedBody().text().length() > MAX_STREAM_BODY_LENGTH;
     }
 
     /** A stream has the client id of its handshake. A poll needs none, because its session is open and has the id. */
