@@ -83,7 +83,7 @@ func (a *app) breakHold(ctx context.Context, c *cli.Context, cluster *client.Cli
 		h := n.CoveredBy[0]
 		return exit.With(exit.Refused, fmt.Errorf("no run holds %s itself, so there is nothing to break. %s%s",
 			render.Name(n.Name), render.Conflict(render.TreeAbove(n.Name, h.Ref), []api.Hold{h.Hold}),
-			advice.Indented(advice.Remedies(ctx, cluster, nil, n.CoveredBy))))
+			advice.Indented(advice.InTheWay{Holds: n.CoveredBy[:1]}.Lines())))
 	}
 	if len(n.Holders) == 0 {
 		return exit.With(exit.Refused, fmt.Errorf(

@@ -137,7 +137,7 @@ func TestTheCommandReferenceIsWhatHelpSays(t *testing.T) {
 			uses[line]++
 		}
 	}
-	page := "# Commands\n\nThis page says what `lockctl COMMAND --help` says. " +
+	page := "# Commands\n\nThis page says what `lockctl COMMAND --help` says, and more about `run`. " +
 		"Every command also takes the flags of [lockctl](#lockctl) itself.\n\n"
 	var links []string
 	for _, c := range all[1:] {
@@ -310,5 +310,17 @@ func wantInOrder(t *testing.T, text string, parts ...string) {
 			t.Fatalf("%q is missing or too early:\n%s", part, text)
 		}
 		rest = after
+	}
+}
+
+func TestTheHelpOfRunFitsTwoScreens(t *testing.T) {
+	const rows, columns = 2 * 35, 110
+	var help strings.Builder
+	testApp(&help).run(t.Context(), []string{"lockctl", "run", "--help"})
+	lines := strings.Split(help.String(), "\n")
+	isWide := func(line string) bool { return len(line) > columns }
+	if len(lines) > rows || slices.ContainsFunc(lines, isWide) || strings.Contains(help.String(), "--cacert") {
+		t.Errorf("the help has %d lines, a line above %d columns, or the global options:\n%s",
+			len(lines), columns, &help)
 	}
 }

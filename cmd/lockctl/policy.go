@@ -17,7 +17,7 @@ import (
 
 func waitAllFlag() cli.Flag {
 	return &cli.BoolFlag{
-		Name: "wait-all", Usage: "keep the next job waiting until every process that CMD started has exited",
+		Name: "wait-all", Usage: "keep the lock until every process that CMD started has exited",
 	}
 }
 
@@ -29,12 +29,12 @@ func signalFlag() cli.Flag {
 
 func killAfterFlag(defaultText string) cli.Flag {
 	return &cli.DurationFlag{Name: "kill-after", Aliases: []string{"k"}, DefaultText: defaultText,
-		Usage: "when lockctl stops CMD, send KILL `DURATION` after the first signal"}
+		Usage: "send KILL `DURATION` after that signal"}
 }
 
 func killModeFlag() cli.Flag {
 	return &cli.StringFlag{Name: "kill-mode", Value: "all",
-		Usage: "`WHO` gets signals: all processes, or with mixed CMD alone"}
+		Usage: "`WHO` gets signals: all, or with mixed CMD alone"}
 }
 
 // policyOf reads the flags above. killAfter is the default of --kill-after.

@@ -24,7 +24,8 @@ import (
 const runUsage = `lockctl run [flags] REF... -- CMD [ARG...]
 
 lockctl run prod/db -- ./migrate.sh    # wait for the lock, run the command, release the lock
-lockctl run -n jobs/backup -- backup   # do not wait: exit with 75 if the lock is taken`
+lockctl run -n jobs/backup -- backup   # do not wait: exit with 75 if the lock is taken
+lockctl run -n -E 0 --min-hold 12h --until-success jobs/backup -- backup   # cron, on several machines`
 
 var runFlagGroups = []cmdline.FlagGroup{
 	{Title: "COMMON OPTIONS", Names: "nonblock wait reason conflict-exit-code"},
@@ -34,6 +35,12 @@ var runFlagGroups = []cmdline.FlagGroup{
 	{Title: "STOPPING CMD", Names: "max-hold with-parent on-lost signal kill-after kill-mode"},
 	{Title: "OUTPUT", Names: "status-file verbose"},
 }
+
+// runSummary is the description in the help, which must fit two screens. The manual has runDescription.
+const runSummary = `CMD finds LOCKD_REF, LOCKD_FENCE (the fencing token) and LOCKD_LABEL_* in its environment.
+If the lock is lost, lockctl stops CMD and what it has started, and exits with 79.
+Your shell handles >, | and && outside the lock: put them inside sh -c '...'.
+"man lockctl-run", or docs/lockctl/commands.md, has the details and more examples.`
 
 const runDescription = `lockctl waits for the lock, runs CMD and releases the lock when CMD ends, even if CMD left
 a daemon running. If CMD fails, lockctl first stops what it has left, except for daemons under
@@ -50,9 +57,9 @@ Your shell handles >, | and && outside the lock, even if CMD is skipped. Put the
 sh -c '...', or in a script.
 
 With --any N the references are a pool. lockctl locks N of them, and LOCKD_REF has only
-those. With --where or --select the pool is the resources below REF ("lockctl resource"). CMD
-finds their labels in variables such as LOCKD_LABEL_SERIAL. "lockctl freeze" takes a reference
-out of service.
+those. With --where or --select the pool is the resources below REF ("lockctl resource"). A
+condition is LABEL=VALUE, LABEL!=VALUE, or LABEL~=WORD for one word of a value. CMD finds their
+labels in variables such as LOCKD_LABEL_SERIAL. "lockctl freeze" takes a reference out of service.
 
 If CMD fails, "lockctl history" and the next holder are told: its CMD finds the text in
 LOCKD_PREVIOUS_FAILURE. With --keep-on-failure the lock stays held instead, until a retry
@@ -75,7 +82,13 @@ Signals to lockctl reach CMD and what it has started, once. With --kill-mode mix
 CMD alone, which suits a program that stops its own workers. After TERM, Ctrl-C or a hang-up,
 or if a signal kills CMD, lockctl stops CMD's remaining processes before it releases the
 lock. That can take up to --kill-after. If the lock is lost, the default --kill-after applies
-unless --ttl is more than twice your value.
+unless --ttl is more than twice your value. With --ttl, that default is a quarter of it, at most 5s.
+--with-parent suits a lockctl that the shell of a CI job, or sshd, has started.
+
+lockctl takes the lock of --flock first, and CMD does not inherit it. With --run-id, lockctl waits
+while another process with that ID has the lock. The default --wait begins once a leader has answered.
+--through also passes a tree lock, a kept hold or your own booking. It needs no break permission if the
+tree lock or the booking is yours.
 
 lockctl cannot stop processes of another user: for a job that needs root, run "sudo lockctl
 run", not "lockctl run REF -- sudo". Nor can it stop what a service does for CMD, as with
@@ -104,24 +117,24 @@ func (a *app) runCommand() *cli.Command {
 	return &cli.Command{
 		Name: "run", Usage: "hold a lock while a command runs", ArgsUsage: "REF... -- CMD [ARG...]",
 		Description: runDescription,
-		UsageText:   runUsage, CustomHelpTemplate: cmdline.GroupedHelp(runFlagGroups),
+		UsageText:   runUsage, CustomHelpTemplate: cmdline.GroupedHelp(runFlagGroups, runSummary),
 		Flags: flagsOf(inRun, render.JoinFunc(runFlagGroups, " ", func(g cmdline.FlagGroup) string { return g.Names }),
 			&cli.StringFlag{Name: "keep-on", DefaultText: "all but 0",
 				Usage: "keep the lock only after these exit `CODES`, such as 3,4"},
 			&cli.BoolFlag{Name: "exclusive", Aliases: []string{"x", "e"}, Hidden: true}, // the default, which users of flock(1) write out
 			&cli.BoolFlag{Name: "key", Usage: "lock a concurrency key instead of references"},
-			&cli.StringFlag{Name: "flock", Usage: "lock `FILE` with flock(2) first, against programs that do not know lockd; CMD does not inherit this lock"},
+			&cli.StringFlag{Name: "flock", Usage: "also lock `FILE` with flock(2), against programs that do not know lockd"},
 			&cli.BoolFlag{Name: "inside", Usage: "run CMD under the lock of an outer \"lockctl run\", if that has what CMD needs"},
 			&cli.BoolFlag{Name: "nonblock", Aliases: []string{"n"}, Usage: "do not wait if the lock is occupied"},
 			&cli.IntFlag{Name: "conflict-exit-code", Aliases: []string{"E"}, Value: exit.Occupied,
-				Usage: "exit with `N` if another run is doing the job or has done it; any other refusal exits with 75"},
-			&cli.DurationFlag{Name: "max-hold", DefaultText: "as long as CMD runs",
+				Usage: "exit with `N` if another run is doing the job or has done it"},
+			&cli.DurationFlag{Name: "max-hold", DefaultText: "never",
 				Usage: "stop CMD after `DURATION`, and exit with 124"},
 			&cli.BoolFlag{Name: "with-parent",
-				Usage: "stop CMD when the process that started lockctl exits, such as the shell of a CI job, or sshd"},
-			&cli.StringFlag{Name: "on-lost", Value: "stop", Usage: "`WHAT` happens to CMD when the lock is lost: stop or continue"},
+				Usage: "stop CMD when the process that started lockctl exits"},
+			&cli.StringFlag{Name: "on-lost", Value: "stop", Usage: "`WHAT` CMD does after a loss: stop or continue"},
 			waitAllFlag(), signalFlag(), killModeFlag(),
-			killAfterFlag("3.75s; with --ttl a quarter of that, at most 5s"),
+			killAfterFlag("3.75s, or by --ttl"),
 			&cli.StringFlag{Name: "status-file", Usage: "write what happens to `FILE`, as JSON"},
 			&cli.BoolFlag{Name: "verbose", Usage: "say on stderr when the lock is granted and when CMD ends"},
 		),

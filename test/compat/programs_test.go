@@ -62,6 +62,7 @@ func commandLines(t *testing.T, binaries real.Binaries) (names []string) {
 		words[0] = programs[words[0]]
 		return run(t, nil, words...)
 	}
+	rootHelp, _ := help("lockctl")
 	for queue := []string{"lockd", "lockctl"}; len(queue) > 0; queue = queue[1:] {
 		command := queue[0]
 		text, code := help(command)
@@ -69,7 +70,17 @@ func commandLines(t *testing.T, binaries real.Binaries) (names []string) {
 			t.Fatalf("%s --help: exit code %d\n%s", command, code, text)
 		}
 		names = append(names, "command "+command)
-		for _, flag := range flagsIn(text) {
+		flags := flagsIn(text)
+		for _, global := range flagsIn(rootHelp) { // the help of a command does not repeat them
+			isGlobal := strings.HasPrefix(command, "lockctl ") && strings.HasSuffix(global, "=")
+			if !isGlobal || slices.Contains(flags, global) {
+				continue
+			}
+			if _, code := help(command + " " + global + "1"); code == 0 {
+				flags = append(flags, global)
+			}
+		}
+		for _, flag := range flags {
 			names = append(names, "flag "+command+" "+flag)
 		}
 		for _, entry := range commandEntry.FindAllStringSubmatch(commandsSection.FindString(text), -1) {

@@ -20,7 +20,7 @@ const maxRemedies = 3
 const keptLookupTime = 5 * time.Second
 
 // Remedies returns the lines of a message about the first freezes and holds that are in the way: their steps, and
-// what to know before them. It names only one of the running jobs, which usually finish by themselves.
+// what to know before them. Running jobs usually finish by themselves, so it names only one, and suggests no break.
 func Remedies(ctx context.Context, cluster *client.Client, freezes []api.Freeze, holds []api.NamedHold) []string {
 	ctx, cancel := context.WithTimeout(ctx, lookupTime)
 	defer cancel()
@@ -38,12 +38,15 @@ func Remedies(ctx context.Context, cluster *client.Client, freezes []api.Freeze,
 			chosen = append(chosen, h)
 		}
 	}
-	if i := slices.IndexFunc(holds, func(h api.NamedHold) bool { return locks.IsAtWork(h.Hold) }); i >= 0 {
-		chosen = append(chosen, holds[i])
-	}
 	lines := first.Lines()
 	for _, h := range chosen {
 		lines = slices.Concat(lines, notesOn(ctx, cluster, h), InTheWay{Holds: []api.NamedHold{h}}.Lines())
+	}
+	if i := slices.IndexFunc(holds, func(h api.NamedHold) bool { return locks.IsAtWork(h.Hold) }); i >= 0 {
+		job, n := holds[i], entryOf(holds[i])
+		lines = append(lines, notesOn(ctx, cluster, job)...)
+		lines = append(lines, "if run "+job.RunID+" hangs, stop it on its host. This shows more: "+
+			render.Command("why "+n.Kind.Flag(), n.Name))
 	}
 	return lines
 }

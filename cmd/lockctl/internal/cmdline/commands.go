@@ -88,9 +88,9 @@ func TitleAbove(f cli.Flag, groups []FlagGroup) string {
 	return ""
 }
 
-// GroupedHelp returns the CustomHelpTemplate of a command whose flags are in the order of groups. It puts the
-// usage and the flags before the long description.
-func GroupedHelp(groups []FlagGroup) string {
+// GroupedHelp returns the CustomHelpTemplate of a command whose flags are in the order of groups. It shows
+// summary in place of the command's description, which is left to the manual.
+func GroupedHelp(groups []FlagGroup, summary string) string {
 	titles := ""
 	for _, g := range groups {
 		titles += fmt.Sprintf("{{if eq (index .Names 0) %q}}\n%s:\n{{end}}", g.firstName(), g.Title)
@@ -103,23 +103,25 @@ USAGE:
 {{range .VisibleFlags}}` + titles + `   {{.String}}
 {{end}}
 DESCRIPTION:
-   {{template "descriptionTemplate" .}}
-`
+   ` + strings.ReplaceAll(summary, "\n", "\n   ") + "\n"
 }
+
+// globalOptionsHelp closes the help of each command.
+const globalOptionsHelp = `
+"lockctl --help" lists the flags of all commands, such as --credentials and -o, and the exit codes.
+`
 
 // prepare completes commands that stand below parent.
 func (l *Line) prepare(parent string, commands []*cli.Command, flags func() []cli.Flag, complete cli.BashCompleteFunc) {
-	help := "\nGLOBAL OPTIONS:\n"
 	var common []cli.Flag
 	for _, f := range flags() {
-		help += "   " + f.String() + "\n"
 		common = append(common, commonFlag{&namedFlag{describedFlag: f.(describedFlag)}})
 	}
 	for _, c := range commands {
 		c.HelpName = parent + " " + c.Name
 		addLiteralFlag(c)
 		c.HideHelpCommand = true // else "help" could not be an argument
-		c.CustomHelpTemplate = cmp.Or(c.CustomHelpTemplate, cli.SubcommandHelpTemplate) + help
+		c.CustomHelpTemplate = cmp.Or(c.CustomHelpTemplate, cli.SubcommandHelpTemplate) + globalOptionsHelp
 		for i, f := range c.Flags {
 			if _, isList := f.(*cli.StringSliceFlag); isList {
 				continue // package cli would not tell a wrapped one to leave commas alone
@@ -164,7 +166,7 @@ func (f *namedFlag) Names() []string {
 	return f.names
 }
 
-// commonFlag is a flag that the help of a command lists apart from the command's own.
+// commonFlag is a flag of all commands. Only the help of lockctl itself lists it.
 type commonFlag struct{ *namedFlag }
 
 func (commonFlag) IsVisible() bool { return false }

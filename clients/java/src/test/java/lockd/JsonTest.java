@@ -19,6 +19,21 @@ class JsonTest {
     }
 
     @Test
+    void readsNumbersOfEachLength() throws IOException {
+        assertEquals(List.of(0L, 10L, 999_999_999_999_999_999L, 1e19, 0.5, 100.0),
+                JsonReader.read("[0,10,999999999999999999,10000000000000000000,0.5,1e2]"));
+        assertThrows(IOException.class, () -> JsonReader.read("[01]"));
+    }
+
+    @Test
+    void refusesANameThatJsonCannotCarry() {
+        assertEquals("a🔒", Checks.name("ref", "a🔒"));
+        for (String name : List.of("", "a\uD83D", "\uDD12a", "\uDD12\uD83D")) {
+            assertThrows(IllegalArgumentException.class, () -> Checks.name("ref", name), name);
+        }
+    }
+
+    @Test
     void readsWhatItWrites() throws IOException {
         String all = IntStream.range(0, 0x10100).mapToObj(Character::toString).collect(Collectors.joining());
         Json object = Json.of(all, List.of(all, 1L, Json.of("flag", true)));
