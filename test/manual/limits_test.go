@@ -75,7 +75,7 @@ func TestReferenceOfLimits(t *testing.T) {
 			{"`min_hold`", span(gate.MaxWindow)},
 			{"`hold_for`, `keep_on_failure`, a freeze's `for`", fmt.Sprintf("1 s to %d days", gate.MaxHoldFor/(24*time.Hour))},
 			{"`lock_delay`", span(gate.MaxLockDelay)},
-			{"`poll`", span(api.MaxPoll) + "; the default is " + span(api.DefaultPoll)},
+			{"`poll`", span(api.MaxPoll)},
 			{"numbers in `done`", count(gate.MaxDone)},
 			{"sessions in one keepalive", count(api.MaxKeepalives)},
 			{"entries of one page of a list", count(api.MaxListed) + "; the default is " + count(api.DefaultListed)},
