@@ -97,6 +97,52 @@ func (s sample) checkState(t *testing.T, k *caller) {
 		checkLevel5(t, k, "snapshot5")
 		checkLevel5(t, k, "log5")
 	}
+	if s.level >= 6 {
+		checkLevel6(t, k, "snapshot6")
+		checkLevel6(t, k, "log6")
+	}
+}
+
+// checkLevel6 checks what the function fill6 of make-sample.sh has stored below base.
+func checkLevel6(t *testing.T, k *caller, base string) {
+	t.Helper()
+	const day = 24 * time.Hour
+	user := read[api.User](k.get("/v1/users/" + base))
+	now, former := user.Token, user.Former
+	if now.ExpiresAt.Sub(now.CreatedAt).Round(day) != 365*day || now.LastUsedOn == "" ||
+		former.ExpiresAt.Sub(now.CreatedAt) != 7*day {
+		t.Errorf("the dates of the API tokens are now %+v", user)
+	}
+	resources := read[api.ResourceList](k.get("/v1/resources?ref=" + base)).Resources
+	if len(resources) != 1 || resources[0].CancelledAt.IsZero() || !resources[0].SucceededAt.IsZero() {
+		t.Errorf("the resources below %s are now %+v", base, resources)
+	}
+	endings := func(ref string) []api.Ending { return read[api.History](k.get("/v1/history?ref=" + base + ref)).Endings }
+	if got := endings("/cancelled"); len(got) != 1 || !got[0].Unfinished {
+		t.Errorf("the history of %s/cancelled is now %+v", base, got)
+	}
+	// The min-hold of the broken job lasts for a day after the sample was made.
+	broken, blocked := endings("/stopping"), k.lock(base+"/stopping").Holders
+	if len(broken) == 0 || len(blocked) == 0 && time.Since(broken[0].AcquiredAt) < day {
+		t.Errorf("%s/stopping is free too early: %+v", base, broken)
+	}
+}
+
+// checkLevel6Requests is for the directory only, like checkPoolRequests.
+func checkLevel6Requests(t *testing.T, k *caller, base string) {
+	t.Helper()
+	next := k.acquireLock(api.LockAcquire{Ref: base + "/damaged", Persistent: true, RunID: "next"})
+	if got := next.Locks[0].PreviousFailure; got == nil || got.RunID != "writer" {
+		t.Errorf("after a reader, the next holder is told of %+v", got)
+	}
+	task := api.LockAcquire{Ref: base + "/task", RunID: base + "-task"}
+	if got := read[api.RunState](k.get("/v1/runs/" + task.RunID)).Duplicates; len(got) != 1 {
+		t.Errorf("the duplicates of %s are now %+v", task.RunID, got)
+	}
+	owner := *k
+	owner.clientID = "00000000000000a1"
+	task.Session = owner.openSession(time.Minute)
+	owner.acquireLock(task) // any other client would be refused
 }
 
 // checkLevel5 checks what the function fill5 of make-sample.sh has stored below base.
@@ -232,7 +278,7 @@ func checkPoolRequests(t *testing.T, k *caller) {
 }
 
 // checkOtherFiles checks the members, and uses the credentials and the audit log in dir.
-func checkOtherFiles(t *testing.T, c *real.Cluster, dir string) {
+func (s sample) checkOtherFiles(t *testing.T, c *real.Cluster, dir string) {
 	t.Helper()
 	lockctl, audit := newTool(t, c), filepath.Join(dir, "audit.jsonl")
 	out, _ := lockctl.run(0, "member", "list", "-o", "json", "--socket", c.Nodes[0].Socket())
@@ -253,8 +299,12 @@ func checkOtherFiles(t *testing.T, c *real.Cluster, dir string) {
 		text, err = os.ReadFile(audit)
 		return err == nil && strings.Contains(string(text), `"kind":"released"`)
 	})
-	if got := strings.Count(string(text), `"kind":"broken"`); got != 2 {
-		t.Errorf("the audit log has %d breaks, want 2:\n%s", got, text)
+	breaks := 2
+	if s.level >= 6 {
+		breaks = 4
+	}
+	if got := strings.Count(string(text), `"kind":"broken"`); got != breaks {
+		t.Errorf("the audit log has %d breaks, want %d:\n%s", got, breaks, text)
 	}
 	c.Nodes[0].Stop()
 	lockctl.run(0, "audit", "verify", audit)
@@ -283,7 +333,11 @@ func TestANodeStartsWithTheFilesOfEachRelease(t *testing.T) {
 			if s.level >= 3 {
 				checkLevel3Requests(t, k)
 			}
-			checkOtherFiles(t, c, dir)
+			if s.level >= 6 {
+				checkLevel6Requests(t, k, "snapshot6")
+				checkLevel6Requests(t, k, "log6")
+			}
+			s.checkOtherFiles(t, c, dir)
 		}
 	})
 }

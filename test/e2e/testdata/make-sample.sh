@@ -21,7 +21,8 @@ eventually() {
 	return 1
 }
 admin() { lockctl --addr unix:n1.sock "$@"; }
-post() { curl -sS --fail-with-body --noproxy '*' --json "$2" "http://127.0.0.1:$port/v1/$1"; echo; }
+post() { curl -sS --fail-with-body --noproxy '*' --json "$2" "http://127.0.0.1:$port/v1/$1" "${@:3}"; echo; }
+field() { grep -oE "\"$1\":\"?[^\",}]+" | head -n 1 | sed -E 's/^[^:]+:"?//'; }
 start() {
 	lockd --config lockd.yaml --socket n1.sock "$@" 2>>n1.log &
 	n1=$!
@@ -70,7 +71,7 @@ fill4() {
 	local job='"ref":"'"$1"'/backup","run_id":"backup"'
 	post resources/set '{"ref":"'"$1"'/backup","labels":{"tags":"disk tape"},"merge":true,"expect":"1s"}'
 	post locks/acquire '{'"$job"',"ttl":"24h"}'
-	post locks/release '{'"$job"'}'
+	post locks/release '{'"$job"',"success":true}'
 	post locks/acquire '{'"$job"',"ttl":"24h","min_hold":"12h","until_success":true}'
 	post locks/release '{'"$job"',"failure":"exited with 5"}'
 	post locks/acquire '{"ref":"'"$1"'","where":["tags~=tape"],"run_id":"backup","ttl":"24h"}'
@@ -92,6 +93,33 @@ fill5() {
 		[[ $name == busy ]] || post locks/release '{"ref":"'"$1/$name"'","run_id":"'"$1-$name"'"}'
 	done
 	post locks/reset-build-number '{"ref":"'"$1"'/reset"}'
+}
+
+# fill6 stores what level 6 adds, below the reference $1, and the user $1.
+fill6() {
+	local client session token page_key
+	for client in 00000000000000a1 00000000000000b2; do # the second is a duplicate, and waits
+		session=$(post sessions '{"ttl":"24h"}' -H "Lockd-Client-Id: $client" | field id)
+		post locks/acquire '{"ref":"'"$1"'/task","run_id":"'"$1"'-task","session":"'"$session"'","wait":"24h","poll":"0s"}'
+	done
+	session=$(post sessions '{"ttl":"24h"}' | field id)
+	token=$(post locks/acquire '{"ref":"'"$1"'/stopping","run_id":"hung","session":"'"$session"'","min_hold":"24h"}' | field token)
+	post locks/break '{"ref":"'"$1"'/stopping","token":'"$token"',"reason":"it hangs"}'
+	post locks/acquire '{"ref":"'"$1"'/damaged","run_id":"writer","ttl":"24h"}'
+	post locks/release '{"ref":"'"$1"'/damaged","run_id":"writer","failure":"exited with 6"}'
+	post locks/acquire '{"ref":"'"$1"'/damaged","run_id":"reader","ttl":"24h","mode":"shared"}'
+	post locks/release '{"ref":"'"$1"'/damaged","run_id":"reader","success":true}'
+	post resources/set '{"ref":"'"$1"'/cancelled"}'
+	post locks/acquire '{"ref":"'"$1"'/cancelled","run_id":"unclaimed","ttl":"24h"}'
+	post locks/release '{"ref":"'"$1"'/cancelled","run_id":"unclaimed"}'
+	admin user add "$1" --allow 'read *' --for 8760h --file "$1.former.lockd"
+	admin user rotate "$1" --file "$1.lockd"
+	page_key=$(post login '{"token":"'"$(field token <"$1.lockd")"'"}' --cookie-jar cookies | field page_key)
+	post login '' -X DELETE --cookie cookies -H "Lockd-Page-Key: $page_key"
+	eventually has_used_token "$1"
+}
+has_used_token() {
+	lockctl --credentials "$1.lockd" --addr "http://127.0.0.1:$port" list && admin user show "$1" -o json | grep last_used_on
 }
 
 cat >lockd.yaml <<EOF
@@ -120,6 +148,7 @@ fill snapshot
 fill3 snapshot
 fill4 snapshot4
 fill5 snapshot5
+fill6 snapshot6
 sleep 2 # for the snapshot
 stop "$n1"
 
@@ -128,6 +157,7 @@ fill log
 fill3 log
 fill4 log4
 fill5 log5
+fill6 log6
 token=$(post locks/acquire '{"ref":"late","persistent":true,"run_id":"fourth"}' | sed -nE 's/.*"token":([0-9]+).*/\1/p')
 echo "next token: $((token + 1))"
 admin snapshot save backup
