@@ -24,8 +24,7 @@ import (
 const runUsage = `lockctl run [flags] REF... -- CMD [ARG...]
 
 lockctl run prod/db -- ./migrate.sh    # wait for the lock, run the command, release the lock
-lockctl run -n jobs/backup -- backup   # do not wait: exit with 75 if the lock is taken
-lockctl run -n -E 0 --min-hold 12h --until-success jobs/backup -- backup   # cron, on several machines`
+lockctl run -n jobs/backup -- backup   # do not wait: exit with 75 if the lock is taken`
 
 var runFlagGroups = []cmdline.FlagGroup{
 	{Title: "COMMON OPTIONS", Names: "nonblock wait reason conflict-exit-code"},
@@ -40,6 +39,8 @@ var runFlagGroups = []cmdline.FlagGroup{
 const runSummary = `CMD finds LOCKD_REF, LOCKD_FENCE (the fencing token) and LOCKD_LABEL_* in its environment.
 If the lock is lost, lockctl stops CMD and what it has started, and exits with 79.
 Your shell handles >, | and && outside the lock: put them inside sh -c '...'.
+For a cron job that one of several machines must run, let cron try more than once a night:
+  lockctl run -n -E 0 --min-hold 12h --until-success jobs/backup -- backup
 "man lockctl-run", or docs/lockctl/commands.md, has the details and more examples.`
 
 const runDescription = `lockctl waits for the lock, runs CMD and releases the lock when CMD ends, even if CMD left

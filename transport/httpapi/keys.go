@@ -26,7 +26,7 @@ func acquireKey(r *request) operation.Operation {
 
 func releaseKey(r *request) operation.Operation {
 	var b api.KeyRelease
-	r.read(&b)
+	r.readRelease(&b)
 	name := r.key("key", b.Key)
 	r.checkReleasingRun(b.RunID)
 	checkRange(r, "token", b.Token, 1, gate.MaxToken-1)

@@ -104,7 +104,7 @@ func gateScope(s api.Scope) gate.Scope {
 
 func releaseLocks(r *request) operation.Operation {
 	var b api.LockRelease
-	r.read(&b)
+	r.readRelease(&b)
 	r.checkReleasingRun(b.RunID)
 	op := &gate.Release{Run: b.RunID, Gives: r.gives(&b), Withdraw: b.Withdraw}
 	return r.release(gate.Reference, op, releaseFields{b.Failed, b.Success, b.Close, b.Session, &b.Once})

@@ -17,6 +17,9 @@ func wrongMethod(path string, allowed []string) *api.Problem {
 	if slices.Equal(allowed, []string{http.MethodPost}) {
 		p.Detail += "; nothing was done. If a redirect has changed the method, use the final URL. " +
 			"To read a name, use ?ref= or ?key="
+	} else if strings.HasPrefix(path, "/v1/locks/") || strings.HasPrefix(path, "/v1/keys/") {
+		p.Detail += ". The commands are acquire and release. To renew a lock, POST /v1/sessions/SESSION/keepalive " +
+			"with the session of its grant"
 	}
 	return p
 }

@@ -19,6 +19,14 @@ type releaseFields struct {
 	once            *api.Once
 }
 
+// readRelease is read for a release. Its caller must not just drop a field that was meant to report the outcome.
+func (r *request) readRelease(body any) {
+	r.read(body)
+	if r.problem != nil && strings.Contains(r.problem.Detail, " is unknown; ") {
+		r.problem.Detail += `. To report the outcome, send "success": true or "failure": "WHY"`
+	}
+}
+
 // release completes a release that has its names already.
 func (r *request) release(kind gate.Kind, op *gate.Release, f releaseFields) operation.Operation {
 	isDenial := !f.success && f.Failure == "" && !f.Unfinished && !op.Withdraw && r.has("success")

@@ -34,6 +34,16 @@ func TestAGetIsRefusedOnThePathOfEveryCommand(t *testing.T) {
 	})
 }
 
+func TestAGuessAtARenewalOrAnOutcomeGetsTheRightOne(t *testing.T) {
+	withNode(t, func(t *testing.T, h *harness) {
+		for base, name := range map[string]string{"/v1/locks/": "ref", "/v1/keys/": "key"} {
+			body := `{"` + name + `":"a","run_id":"r","error":"disk full"}`
+			h.call(t.Context(), http.MethodPost, base+"renew", body).is(http.StatusMethodNotAllowed).shows("/keepalive")
+			h.call(t.Context(), http.MethodPost, base+"release", body).is(http.StatusBadRequest).shows("failure")
+		}
+	})
+}
+
 func TestANameThatLooksLikeACommandCanStillBeRead(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
 		h.acquire(`"ref":"acquire","run_id":"r"`).is(200)
