@@ -189,6 +189,8 @@ const maxWait = 366 * 24 * time.Hour
 // checkAcquireFlags refuses the flags of an acquire of refs if they contradict each other.
 func checkAcquireFlags(c *cli.Context, refs []string) error {
 	switch {
+	case c.IsSet("run-id") && c.String("run-id") == "":
+		return exit.Usagef("--run-id is empty: set its variable, or leave the flag out")
 	case c.IsSet("limit") && c.Bool("shared"):
 		return exit.Usagef("choose --limit or --shared, not both: --shared lets any number of runs in")
 	case whereOf(c) != nil && (len(refs) > 1 || c.Bool("key") || c.Bool("tree") || c.Bool("extend") || c.Bool("inside")):
@@ -237,7 +239,7 @@ func (a *app) sendAcquire(ctx context.Context, r *request, ask api.LockAcquire, 
 	if err != nil {
 		return nil, err
 	}
-	q := &acquisition{request: r, run: ask.RunID, isNewRun: isNewRun}
+	q := &acquisition{request: r, run: ask.RunID, session: ask.Session, isNewRun: isNewRun}
 	err = q.send(ctx, func(ctx context.Context) (granted []api.Name, err error) {
 		got, err = r.cluster.LockAcquire(ctx, ask)
 		if err != nil {
@@ -265,7 +267,7 @@ func (a *app) sendKeyAcquire(ctx context.Context, r *request, ask api.KeyAcquire
 	if err != nil {
 		return nil, err
 	}
-	q := &acquisition{request: r, run: ask.RunID}
+	q := &acquisition{request: r, run: ask.RunID, session: ask.Session}
 	err = q.send(ctx, func(ctx context.Context) (granted []api.Name, err error) {
 		got, err = r.cluster.KeyAcquire(ctx, ask)
 		return []api.Name{{Key: ask.Key}}, err

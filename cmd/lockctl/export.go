@@ -99,17 +99,28 @@ func (a *app) renewalCommands(c *cli.Context, session string) (string, error) {
 		return "", nil
 	}
 	if session == "" || !isRenewed(c) {
-		return "unset " + lockenv.Renewer + ";\n", nil
+		return "unset " + lockenv.Renewer + " " + lockenv.Shell + ";\n", nil
 	}
 	program, err := os.Executable()
 	if err != nil {
 		return "", fmt.Errorf("find lockctl: %w", err)
 	}
 	// The first line finds the pid of the shell that evaluates it. In a subshell, $$ is that of the main shell.
-	const commands = `export %[1]s="$(exec /bin/sh -c 'echo $PPID')";
-%[1]s=$(%[2]s keepalive --exported --pid "$%[1]s")
+	const commands = `export %[1]s="$(exec /bin/sh -c 'echo $PPID')" %[2]s=;
+%[2]s=$(%[3]s keepalive --exported --pid "$%[1]s")
 `
-	return fmt.Sprintf(commands, lockenv.Renewer, render.ShellQuote(program)), nil
+	return fmt.Sprintf(commands, lockenv.Shell, lockenv.Renewer, render.ShellQuote(program)), nil
+}
+
+// isExportedByAnotherShell reports whether the caller has only inherited the exported lock from a shell that still
+// runs. A shell may replace itself with its last command.
+func (a *app) isExportedByAnotherShell() bool {
+	pid, err := strconv.Atoi(a.env.Get(lockenv.Shell))
+	if err != nil || pid == os.Getppid() || pid == os.Getpid() {
+		return false
+	}
+	shell, err := os.FindProcess(pid)
+	return err == nil && !run.HasEnded(shell)
 }
 
 // startRenewer prints the pid of a new renewer, once that has renewed the lease.

@@ -68,9 +68,16 @@ func (a *app) acquireLocks(ctx context.Context, r *request) error {
 		return err
 	}
 	ask = ask.Selecting(ask.Where)
+	report := func(error) {}
+	if isRenewed(r.Context) && r.IsSet("run-id") {
+		if report, err = a.giveOwnSession(ctx, r, &ask); err != nil {
+			return err
+		}
+	}
 	stopNotices := a.notifyAtTerminal(ctx, r, ask.RunID)
 	got, err := a.sendAcquire(ctx, r, ask, r.String("run-id") == "")
 	stopNotices()
+	report(err)
 	if err != nil {
 		return advice.MayHoldReferences(err, ask, !r.IsSet("run-id"), "lock", "release")
 	}
@@ -113,7 +120,7 @@ lost before.
 
 Only --success records a success, and --failure records a failure. A plain release of a job's lock
 records neither, so it suits a trap. If the job has --until-success or --keep-on-failure, it
-records a failure.
+records a failure. A lock that is kept after a failure needs its --token, or "lockctl release".
 
 After an acquire with --session and without --export, name that session or the token. Otherwise a
 second execution with the same run id could release the lock of the first.
@@ -177,6 +184,7 @@ func (a *app) releaseAsScript(ctx context.Context, r *request, ask api.LockRelea
 	}
 	if err == nil {
 		a.sayVerdict(ctx, r, v, got.Kept)
+		a.closeIfUnused(ctx, r, ask.Session)
 	}
 	return got, err
 }
@@ -197,6 +205,10 @@ func (a *app) exportedLocks(r *request) ([]api.LockGive, error) {
 	names, tokens := a.env.Get(lockenv.Ref), strings.Split(a.env.Get(lockenv.Token), "\n")
 	if names == "" {
 		return nil, exit.Usagef("%s: name the references, or let \"lockctl lock acquire --export\" set %s", r.Command.HelpName, lockenv.Ref)
+	}
+	if outcomeFlag(r.Context) == "" && a.isExportedByAnotherShell() {
+		return nil, exit.Usagef("%s: a shell around this script has exported %s, and releases it when it exits. "+
+			"To release it here, name it", r.Command.HelpName, render.Name(strings.ReplaceAll(names, "\n", ", ")))
 	}
 	var refs []api.LockGive
 	for i, name := range strings.Split(names, "\n") {

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"math"
 	"slices"
 
@@ -85,11 +86,27 @@ func decide(ctx context.Context, r *request, release advice.Release) (*verdict, 
 		return v, nil
 	}
 	holds := release.Among(state.Holds)
+	if !r.IsSet("token") && len(r.args) > 0 {
+		if err := refuseKeptFailure(holds); err != nil {
+			return nil, err
+		}
+	}
 	if err := v.decidePlain(holds); err != nil {
 		return nil, err
 	}
 	v.notes = release.PlainNotes(ctx, r.cluster, holds, v.outcome.Failure)
 	return v, nil
+}
+
+// refuseKeptFailure keeps a script's clean-up, which names no token, from lifting a failure (rule 29).
+func refuseKeptFailure(holds []api.NamedHold) error {
+	i := slices.IndexFunc(holds, func(h api.NamedHold) bool { return h.Kept && h.Failure != "" })
+	if i < 0 {
+		return nil
+	}
+	return exit.With(exit.Refused, fmt.Errorf("%s: nothing was released, because %s is kept after a failure%s",
+		api.CodeNotHeld, render.Name(holds[i].Key+holds[i].Ref),
+		advice.Indented(advice.InTheWay{Holds: holds[i : i+1]}.Lines())))
 }
 
 // decidePlain sets the outcome of a release of holds that has neither --success nor --failure.

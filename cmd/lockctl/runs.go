@@ -48,12 +48,17 @@ func (a *app) runsRelease() *cli.Command {
 		ArgsUsage: "RUN",
 		Description: `It records neither a success nor a failure. It releases nothing while the run holds or waits in a
 session of another process, such as "lockctl run". If that process has exited, close its session.
+Nor does it while a lock of the run is kept after a failure.
 
   lockctl runs release "$BUILD_ID"`,
 		Flags:        []cli.Flag{sessionFlag()},
 		BashComplete: a.complete(completeRuns),
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
-			hadJob := holdsInSession(ctx, r.cluster, r.args[0])
+			holds := knownHolds(ctx, r.cluster, r.args[0])
+			if err := refuseKeptFailure(holds); err != nil {
+				return err
+			}
+			hadJob := slices.ContainsFunc(holds, func(h api.NamedHold) bool { return h.Session != "" })
 			got, err := a.releaseRun(ctx, r, r.args[0])
 			if err == nil && hadJob {
 				a.sayNoOutcome("run " + r.args[0])
@@ -73,10 +78,13 @@ func (a *app) releaseRun(ctx context.Context, r *request, run string) (*api.Rele
 	return got, advice.RunElsewhere(ctx, r.cluster, run, err)
 }
 
-// holdsInSession reports whether run is known to hold a lock in a session, as a job does.
-func holdsInSession(ctx context.Context, cluster *client.Client, run string) bool {
+// knownHolds returns the first holds of run, or none if it cannot read them.
+func knownHolds(ctx context.Context, cluster *client.Client, run string) []api.NamedHold {
 	ctx, cancel := context.WithTimeout(ctx, advice.MaxOutcomeCheck) // the release reports an outage
 	defer cancel()
 	state, err := cluster.RunGet(ctx, run, client.Most(locks.MaxRead))
-	return err == nil && slices.ContainsFunc(state.Holds, func(h api.NamedHold) bool { return h.Session != "" })
+	if err != nil {
+		return nil
+	}
+	return state.Holds
 }

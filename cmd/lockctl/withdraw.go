@@ -29,7 +29,7 @@ var errReaderGone = exit.With(exit.Signal+int(syscall.SIGHUP),
 // (rule 9), so lockctl must take them back after a signal.
 type acquisition struct {
 	*request
-	run string
+	run, session string
 	// isNewRun says that the run holds nothing else.
 	isNewRun bool
 	// heldBefore has the run's earlier holds, which must stay. It is nil if they are unknown.
@@ -115,14 +115,14 @@ func (q *acquisition) withdraw(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	waiting := locks.RequestIn(ctx, q.cluster, state, q.String("session"))
+	waiting := locks.RequestIn(ctx, q.cluster, state, q.session)
 	if waiting == nil {
 		return nil
 	}
 	if waiting.Key != "" {
 		return q.releaseKey(ctx, waiting.Key)
 	}
-	ask := api.LockRelease{RunID: q.run, Session: q.String("session"), Withdraw: true}
+	ask := api.LockRelease{RunID: q.run, Session: q.session, Withdraw: true}
 	for _, want := range waiting.Refs {
 		ask.Refs = append(ask.Refs, api.LockGive{Ref: want.Ref})
 	}
@@ -137,7 +137,7 @@ func (q *acquisition) giveBack(ctx context.Context, granted []api.Name) bool {
 	}
 	ctx, cancel := withTimeout(context.WithoutCancel(ctx), q.Context, 0)
 	defer cancel()
-	ask := api.LockRelease{RunID: q.run, Session: q.String("session"), Failed: unfinished}
+	ask := api.LockRelease{RunID: q.run, Session: q.session, Failed: unfinished}
 	var err error
 	for _, name := range granted {
 		switch {
@@ -168,7 +168,7 @@ func (q *acquisition) isEarlierHold(ctx context.Context, name api.Name) bool {
 
 // releaseKey withdraws the request for key, or releases it if it has just been granted.
 func (q *acquisition) releaseKey(ctx context.Context, key string) error {
-	ask := api.KeyRelease{Key: key, RunID: q.run, Session: q.String("session"), Failed: unfinished}
+	ask := api.KeyRelease{Key: key, RunID: q.run, Session: q.session, Failed: unfinished}
 	_, err := q.cluster.KeyRelease(ctx, ask)
 	return err
 }

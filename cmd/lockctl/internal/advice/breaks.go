@@ -22,6 +22,9 @@ func BeforeBreak(ctx context.Context, cluster *client.Client, n *locks.Entry, h 
 			notes = append(notes, fmt.Sprintf("warning: until \"lockctl upgrade finish\", breaking run %s also cancels "+
 				"its --min-hold, so the job can run again before %s", h.RunID, render.Time(h.MinHoldUntil)))
 		}
+		if h.KeepOnFailure > 0 && !h.Kept {
+			notes = append(notes, "a break keeps no lock, despite --keep-on-failure. To keep others out, freeze the name first")
+		}
 		return notes
 	}
 	notes = notesOn(ctx, cluster, n.Kind.Named(n.Name, h))

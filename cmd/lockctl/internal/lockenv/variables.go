@@ -33,6 +33,8 @@ const (
 	Session         = "LOCKD_SESSION"
 	// Renewer has the pid of the process that renews Session for "lock acquire --export".
 	Renewer = "LOCKD_RENEWER"
+	// Shell has the pid of the shell for which the renewer does that.
+	Shell = "LOCKD_SHELL_PID"
 	// Label is followed by the key of a label. Those variables are of the innermost lock on resources.
 	Label = "LOCKD_LABEL_"
 	// PreviousFailure says how an earlier holder has failed, or that it expired or was broken. It is empty if not.

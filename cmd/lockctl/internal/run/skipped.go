@@ -12,6 +12,9 @@ import (
 	"lockd/cmd/lockctl/internal/locks"
 )
 
+// maxListedHolders is how many holders a refusal lists. It omits the names after those.
+const maxListedHolders = 10
+
 // notGranted returns the error for a refusal. It exits with 75, or with -E if another run does the job.
 func (x *execution) notGranted(ctx context.Context, p *api.Problem, text string) error {
 	switch {
@@ -41,6 +44,8 @@ func (x *execution) isLeftToAnotherRun(ctx context.Context, p *api.Problem) bool
 		})
 	}
 	lacksTheJob := func(c api.Conflict) bool { return !hasTheJob(c) }
+	// A run that holds only some of the names, such as a shared database, does other work.
+	isOfAllNames := len(p.Conflicts) >= min(len(locks.Distinct(x.Names)), maxListedHolders)
 	switch {
 	case p.Removed, p.Withdrawn, p.BuildNumber != 0:
 		return false
@@ -51,16 +56,19 @@ func (x *execution) isLeftToAnotherRun(ctx context.Context, p *api.Problem) bool
 	case x.isPool():
 		return slices.ContainsFunc(p.Conflicts, hasTheJob)
 	}
-	return len(p.Conflicts) > 0 && !slices.ContainsFunc(p.Conflicts, lacksTheJob)
+	return isOfAllNames && !slices.ContainsFunc(p.Conflicts, lacksTheJob)
 }
 
 func (x *execution) isPool() bool { return x.AnyOf > 0 || x.Where != nil }
 
 // isSameJob reports whether h, a hold on name, is the lock that this job wants on wanted. A lock above or below that
-// name is for other work. So is a reader's if this job writes, and a writer's if it reads.
+// name is for other work. So is a reader's if this job writes, a writer's if it reads, and a hotfix's.
 func (x *execution) isSameJob(wanted, name string, h api.Hold) bool {
 	if x.Kind == locks.Key {
 		return true
+	}
+	if h.Through != "" && !x.IsHotfix {
+		return false
 	}
 	isSelected := x.Where != nil && locks.Covers(wanted, name) && name != wanted
 	holderReads := h.Mode == api.Shared && h.Limit == 0
