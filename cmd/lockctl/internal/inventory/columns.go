@@ -118,6 +118,25 @@ func (columns Columns) check(headings []string) error {
 	return nil
 }
 
+// places returns the places of the headings that must be read. That is all of them if no label is chosen, or if a
+// chosen column is missing, because the messages about those cases list the others.
+func (columns Columns) places(headings []string, nameAt int) (places []int) {
+	hasLabel := slices.ContainsFunc(columns, func(c column) bool { return !c.isName })
+	readsAll := !hasLabel || columns.check(headings) != nil
+	chosen := []string{headings[nameAt]}
+	for _, c := range columns {
+		if at := findHeading(headings, c.heading); at >= 0 {
+			chosen = append(chosen, headings[at])
+		}
+	}
+	for i, heading := range headings {
+		if readsAll || slices.Contains(chosen, heading) {
+			places = append(places, i)
+		}
+	}
+	return places
+}
+
 // choose returns the fields that become labels. nameAt is the place of the name, or -1.
 func (columns Columns) choose(e entry, nameAt int) (chosen []field) {
 	if columns == nil {

@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"lockd/cmd/lockctl/internal/lazyregexp"
+	"lockd/gate"
 )
 
 // A row is a record of a CSV file.
@@ -83,7 +84,8 @@ func (p *parser) readTable(text string, h header) (entries []entry, err error) {
 		p.warn(h.line, "read the comment %v as the headings", h.row)
 	}
 	text = lines[h.line-1]
-	if err := h.checkExpansion(text); err != nil {
+	read := p.Columns.places(h.cells, h.nameAt)
+	if err := h.checkExpansion(text, read); err != nil {
 		return nil, err
 	}
 	for r := h.row; len(text) > len(r.text); {
@@ -97,13 +99,17 @@ func (p *parser) readTable(text string, h header) (entries []entry, err error) {
 		if err := p.checkRow(h, r); err != nil {
 			return nil, fmt.Errorf("line %d: %w", r.line, err)
 		}
+		if len(entries) == maxRows {
+			return nil, fmt.Errorf("it has more than %d rows, and a cluster stores at most %d resources",
+				maxRows, gate.MaxResources)
+		}
 		e := entry{line: r.line}
-		for i, heading := range h.cells {
-			e.fields = append(e.fields, field{heading: heading, value: r.cell(i)})
+		for _, i := range read {
+			e.fields = append(e.fields, field{heading: h.cells[i], value: r.cell(i)})
 		}
 		entries = append(entries, e)
 	}
-	if len(entries) > 0 && !isWholeReference(entries[0].fields[h.nameAt].value) {
+	if len(entries) > 0 && !isWholeReference(entries[0].fields[slices.Index(read, h.nameAt)].value) {
 		p.warnOfOtherNames(h)
 	}
 	return entries, nil

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+
+	"lockd/gate"
 )
 
 // Aliases repeat values, and a table repeats its headings for each row, even a short one. So a small file could
@@ -16,6 +18,10 @@ const (
 	nodeBytes        = 8
 	// maxColumns is the width of an Excel sheet.
 	maxColumns = 16_384
+	// maxYAMLItems allows 40 fields for each of gate.MaxResources.
+	maxYAMLItems = 400_000
+	// maxRows leaves room for rows that repeat a resource.
+	maxRows = 5 * gate.MaxResources
 	// maxTitleLines bounds the search for the header.
 	maxTitleLines = 1000
 )
@@ -25,17 +31,18 @@ func tooLarge(line int, repeats, remedy string) error {
 }
 
 // checkExpansion returns an error if table, which begins with h, exceeds maxExpandedBytes. Blank rows do not count.
-func (h header) checkExpansion(table string) error {
-	size, rowBytes := len(table), 0
-	for _, heading := range h.cells {
-		rowBytes += len(heading) + 2*nodeBytes
+// read has the places of the columns that are read. Each other column counts one byte.
+func (h header) checkExpansion(table string, read []int) error {
+	size, rowBytes := len(table), len(h.cells)-len(read)
+	for _, i := range read {
+		rowBytes += len(h.cells[i]) + 2*nodeBytes
 	}
 	for line := range strings.Lines(table) {
 		if strings.Trim(line, separators+" \n") != "" {
 			size += rowBytes
 		}
 		if size > maxExpandedBytes {
-			return tooLarge(h.line, "each row repeats these headings", "delete the columns that you do not need")
+			return tooLarge(h.line, "each row repeats these headings", "choose fewer columns with --columns, or split it")
 		}
 	}
 	return nil

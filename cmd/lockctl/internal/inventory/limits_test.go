@@ -38,6 +38,8 @@ func TestASmallFileThatExpandsIsRefusedBeforeItTakesMemory(t *testing.T) {
 		"a long heading": {
 			"ref," + repeat(many, "long word") + "\n" + repeat(many, "lab/$N,\n"), repeated,
 		},
+		"many rows":    {"ref\n" + repeat(maxRows+1, "lab/$N\n"), "more than 50000 rows"},
+		"many items":   {"{" + strings.Repeat("a,", maxYAMLItems+1) + "a}", "more than 400000 commas or lines"},
 		"many columns": {"ref" + repeat(maxColumns, ",c") + "\nlab/a\n", "more than 16384 columns"},
 	} {
 		var before, after runtime.MemStats
@@ -50,6 +52,15 @@ func TestASmallFileThatExpandsIsRefusedBeforeItTakesMemory(t *testing.T) {
 		if took := after.TotalAlloc - before.TotalAlloc; took > mostPerByte*uint64(len(c.text)) {
 			t.Errorf("%s: %d bytes have allocated %d", name, len(c.text), took)
 		}
+	}
+}
+
+func TestColumnsThatAreNotReadDoNotCount(t *testing.T) {
+	text := "ref" + repeat(150, ",Custom field $N") + ",os\n" +
+		repeat(gate.MaxResources, "lab/$N"+strings.Repeat(",", 151)+"ios\n")
+	got, _, err := Parse([]byte(text), Options{Columns: Columns{{label: "os", heading: "os"}}})
+	if err != nil || len(got) != gate.MaxResources || got["lab/7"]["os"] != "ios" {
+		t.Errorf("%d resources, %v", len(got), err)
 	}
 }
 

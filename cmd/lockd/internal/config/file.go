@@ -34,6 +34,9 @@ type entry struct {
 // compares each key of a mapping with each other, and makes an error for each pair that is equal.
 const maxKeys = 200
 
+// maxItems bounds the commas and the lines of a file.
+const maxItems = 50_000
+
 // blankLine matches a line that looks empty. YAML refuses it if it has a tab or a non-breaking space.
 var blankLine = regexp.MustCompile(`(?m)^[\t\p{Zs}]+$`)
 
@@ -78,6 +81,9 @@ func (f *configFile) errorAt(line int, message string) error {
 
 // entries returns the settings of the first YAML document, in the order of their lines.
 func (f *configFile) entries() ([]entry, error) {
+	if err := textfile.CheckItems(f.text, maxItems); err != nil {
+		return nil, fmt.Errorf("%s: %w", f.path, err)
+	}
 	var document yaml.Node
 	if err := yaml.Unmarshal([]byte(f.text), &document); err != nil {
 		return nil, f.parserError(err)
