@@ -75,12 +75,23 @@ func newPaste(t *testing.T, addr, kind string, o obstacle) *paste {
 	t.Cleanup(func() { p.sh(`kill -KILL $(cat waiters)`) })
 	p.lastWords = suggestion.FindAllString(p.must(o.begin), -1)
 	refusal, _ := p.sh(`lockctl $KIND acquire --persistent --run-id other -- "$NAME"`)
-	p.refusal = suggestion.FindAllString(refusal, -1)
-	for _, line := range suggestion.FindAllString(p.must(`lockctl why $FLAG -- "$NAME"`), -1) {
-		command, _, _ := strings.Cut(line, "  #")
-		p.why = append(p.why, strings.TrimSpace(command))
+	p.refusal = suggested(refusal)
+	if _, why, isRoutine := strings.Cut(refusal, "This shows more: "); isRoutine {
+		if len(p.refusal) > 0 {
+			t.Errorf("the refusal behind a running job suggests %q", p.refusal)
+		}
+		p.refusal = suggested(p.must(why))
 	}
+	p.why = suggested(p.must(`lockctl why $FLAG -- "$NAME"`))
 	return p
+}
+
+func suggested(message string) (commands []string) {
+	for _, line := range suggestion.FindAllString(message, -1) {
+		command, _, _ := strings.Cut(line, "  #")
+		commands = append(commands, strings.TrimSpace(command))
+	}
+	return commands
 }
 
 func (p *paste) sh(script string) (output string, code int) {
