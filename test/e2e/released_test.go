@@ -117,7 +117,9 @@ func checkLevel6(t *testing.T, k *caller, base string) {
 	if len(resources) != 1 || resources[0].CancelledAt.IsZero() || !resources[0].SucceededAt.IsZero() {
 		t.Errorf("the resources below %s are now %+v", base, resources)
 	}
-	endings := func(ref string) []api.Ending { return read[api.History](k.get("/v1/history?ref=" + base + ref)).Endings }
+	endings := func(ref string) []api.Ending {
+		return read[api.History](k.get("/v1/history?ref=" + base + ref)).Endings
+	}
 	if got := endings("/cancelled"); len(got) != 1 || !got[0].Unfinished {
 		t.Errorf("the history of %s/cancelled is now %+v", base, got)
 	}
