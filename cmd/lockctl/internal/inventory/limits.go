@@ -18,7 +18,7 @@ const (
 	nodeBytes        = 8
 	// maxColumns is the width of an Excel sheet.
 	maxColumns = 16_384
-	// maxYAMLItems allows 40 fields for each of gate.MaxResources.
+	// maxYAMLItems allows 40 fields for each of gate.MaxResources. The parser takes up to a kilobyte for an item.
 	maxYAMLItems = 400_000
 	// maxRows leaves room for rows that repeat a resource.
 	maxRows = 5 * gate.MaxResources

@@ -8,16 +8,14 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v4"
-
-	"lockd/internal/textfile"
 )
 
 // This file walks YAML nodes. Decoding them would lose the order and the lines of keys, and put Go types into errors.
 
 // decodeYAML returns the top node of each document that is not empty.
 func decodeYAML(text string) (documents []*yaml.Node, err error) {
-	if err := textfile.CheckItems(text, maxYAMLItems); err != nil {
-		return nil, err
+	if max(strings.Count(text, ","), strings.Count(text, "\n")) > maxYAMLItems {
+		return nil, fmt.Errorf("it has more than %d commas or lines, which is too many for YAML or JSON", maxYAMLItems)
 	}
 	for decoder := yaml.NewDecoder(strings.NewReader(text)); ; {
 		var document yaml.Node

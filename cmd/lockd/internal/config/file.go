@@ -34,7 +34,7 @@ type entry struct {
 // compares each key of a mapping with each other, and makes an error for each pair that is equal.
 const maxKeys = 200
 
-// maxItems bounds the commas and the lines of a file.
+// maxItems bounds the commas and the lines of a file, because the parser takes up to a kilobyte for an item.
 const maxItems = 50_000
 
 // blankLine matches a line that looks empty. YAML refuses it if it has a tab or a non-breaking space.
@@ -81,8 +81,8 @@ func (f *configFile) errorAt(line int, message string) error {
 
 // entries returns the settings of the first YAML document, in the order of their lines.
 func (f *configFile) entries() ([]entry, error) {
-	if err := textfile.CheckItems(f.text, maxItems); err != nil {
-		return nil, fmt.Errorf("%s: %w", f.path, err)
+	if max(strings.Count(f.text, ","), strings.Count(f.text, "\n")) > maxItems {
+		return nil, fmt.Errorf("%s has more than %d commas or lines", f.path, maxItems)
 	}
 	var document yaml.Node
 	if err := yaml.Unmarshal([]byte(f.text), &document); err != nil {

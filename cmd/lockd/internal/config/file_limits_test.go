@@ -22,7 +22,7 @@ func TestAFileWithTooManyKeysIsRefusedBeforeTheyAreCompared(t *testing.T) {
 
 func TestAFileWithTooManyItemsIsRefusedBeforeItIsParsed(t *testing.T) {
 	_, err := (&configFile{path: "f", text: "{" + strings.Repeat("a,", maxItems+1) + "a}"}).entries()
-	if err == nil || !strings.Contains(err.Error(), "f: it has more than 50000 commas or lines") {
+	if err == nil || !strings.Contains(err.Error(), "f has more than 50000 commas or lines") {
 		t.Error(err)
 	}
 }
