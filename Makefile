@@ -186,7 +186,7 @@ fault: ## cut, delay, pause and kill real nodes (root, 25 minutes)
 	$(NEED_TOOLS)
 	$(TEST_AT_LENGTH) $(call by_length,-v -timeout 40m) -skip TestOperations ./test/fault
 
-jobs: ## cancel, pause and kill real jobs, and judge by what they write (Linux, 4 minutes; SEED=N: another order)
+jobs: ## cancel, pause and kill real jobs, and judge by what they write (Linux, 11 minutes; SEED=N: another order)
 	$(NEED_TOOLS)
 	$(TEST_AT_LENGTH) $(call by_length,-v) ./test/jobs $(if $(SEED),-seed $(SEED))
 
