@@ -186,7 +186,7 @@ func tryThreeMoments(t *testing.T, addr, kind string, o obstacle) {
 	p.sh(`lockctl $KIND acquire --persistent --run-id other -- "$NAME"
 		` + acquires + `--ttl 1h --wait 1h -- "$NAME" >/dev/null 2>&1 &
 		echo $! >>waiters
-		until lockctl $KIND get -- "$NAME" | grep -q " $RUN "; do :; done`)
+		until lockctl $KIND get -- "$NAME" | grep -v " $RUN stops" | grep -q " $RUN "; do :; done`)
 	for _, command := range p.why {
 		p.late("while the next run waits", command)
 	}
