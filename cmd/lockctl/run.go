@@ -124,7 +124,8 @@ func (a *app) runCommand() *cli.Command {
 				Usage: "keep the lock only after these exit `CODES`, such as 3,4"},
 			&cli.BoolFlag{Name: "exclusive", Aliases: []string{"x", "e"}, Hidden: true}, // the default, which users of flock(1) write out
 			&cli.BoolFlag{Name: "key", Usage: "lock a concurrency key instead of references"},
-			&cli.StringFlag{Name: "flock", Usage: "also lock `FILE` with flock(2), against programs that do not know lockd"},
+			&cli.StringFlag{Name: "flock",
+				Usage: "also lock `FILE` with flock(2), against programs that do not know lockd"},
 			&cli.BoolFlag{Name: "inside", Usage: "run CMD under the lock of an outer \"lockctl run\", if that has what CMD needs"},
 			&cli.BoolFlag{Name: "nonblock", Aliases: []string{"n"}, Usage: "do not wait if the lock is occupied"},
 			&cli.IntFlag{Name: "conflict-exit-code", Aliases: []string{"E"}, Value: exit.Occupied,

@@ -23,7 +23,7 @@ func BeforeBreak(ctx context.Context, cluster *client.Client, n *locks.Entry, h 
 				"its --min-hold, so the job can run again before %s", h.RunID, render.Time(h.MinHoldUntil)))
 		}
 		if h.KeepOnFailure > 0 && !h.Kept {
-			notes = append(notes, "a break keeps no lock, despite --keep-on-failure. To keep others out, freeze the name first")
+			notes = append(notes, "a break keeps no lock, despite --keep-on-failure, so the next job can start")
 		}
 		return notes
 	}

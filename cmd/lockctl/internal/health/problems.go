@@ -170,7 +170,8 @@ func findProblems(s *api.Status, limits Thresholds) []Problem {
 		return found
 	}
 	if slices.ContainsFunc(s.Members, func(m api.Member) bool { return m.MaxLevel > s.Level }) {
-		add(levelWarning, "until then its new protections are off, and you can go back to the last release", "the cluster is still at level %d: when all nodes are upgraded, run `lockctl upgrade finish`", s.Level)
+		add(levelWarning, "until then its new protections are off, and you can go back to the last release",
+			"the cluster is still at level %d: when all nodes are upgraded, run `lockctl upgrade finish`", s.Level)
 	}
 	if s.Thawing {
 		add(levelCritical, "grants begin when the longest TTL has expired. "+render.ThawNow,

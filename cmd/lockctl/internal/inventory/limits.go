@@ -42,7 +42,8 @@ func (h header) checkExpansion(table string, read []int) error {
 			size += rowBytes
 		}
 		if size > maxExpandedBytes {
-			return tooLarge(h.line, "each row repeats these headings", "choose fewer columns with --columns, or split it")
+			return tooLarge(h.line, "each row repeats these headings",
+				"choose fewer columns with --columns, or split it")
 		}
 	}
 	return nil
