@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -59,6 +60,42 @@ func TestALeaderRaisesALowerLevelBeforeItServes(t *testing.T) {
 						if got := holder(t, n, "k"); n.Level() != gate.MinLevel || got != "run-1" {
 							t.Errorf("%s is at level %d, and %q holds k", id, n.Level(), got)
 						}
+					}
+				})
+			})
+		})
+	}
+}
+
+func TestACommandThatPrecedesTheFirstLeaderKeepsItsClientID(t *testing.T) {
+	open := &gate.Command{ClientID: 7, Op: &gate.OpenSession{TTL: time.Hour, Nonce: 1}}
+	for name, send := range map[string]func(context.Context, *Node, func(int, *Reply, error)){
+		"Do": func(ctx context.Context, n *Node, done func(int, *Reply, error)) {
+			reply, err := n.Do(ctx, open)
+			done(0, reply, err)
+		},
+		"Submit": func(ctx context.Context, n *Node, done func(int, *Reply, error)) {
+			n.Submit(ctx, []*gate.Command{open}, done)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			testenv.Bubble(t, func(t *testing.T) {
+				c := newTestCluster(t, 3, func(*Config) {})
+				early, failed := c.start(n1), make(chan error, 1)
+				var opened *Reply
+				go send(within(t, time.Minute), early, func(_ int, reply *Reply, err error) {
+					opened = reply
+					failed <- err
+				})
+				c.start(n2)
+				c.start(n3)
+				c.members = nil
+				c.run(func() {
+					must(t, <-failed)
+					must(t, early.CatchUp(t.Context()))
+					view, _, _, _ := early.Stale()
+					if x, _ := view.Session(opened.Result.Session); x.ClientID != open.ClientID {
+						t.Errorf("the session has the client id %d", x.ClientID)
 					}
 				})
 			})

@@ -2,15 +2,12 @@ package cluster
 
 import (
 	"context"
-	"fmt"
 	"time"
 
-	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/router"
 	"lockd/fsm"
 	"lockd/gate"
-	"lockd/internal/chans"
 )
 
 // A Query is a read that this node can answer without Config.Reader, and so without encoding it.
@@ -87,21 +84,11 @@ func (n *Node) Stale() (view *gate.View, index uint64, age time.Duration, known 
 // CatchUp returns when this node has applied everything that was answered anywhere in the cluster
 // before the call. The errors are those of Read.
 func (n *Node) CatchUp(ctx context.Context) error {
-	began := n.env.Clock()
-	_, index, err := n.Read(ctx, nil)
-	if err != nil {
-		return err
+	if !n.calls.Add() {
+		return ErrShuttingDown
 	}
-	// This node's disk may have to write the entry first, and then the one that tells it of the commit.
-	disk, timing := n.replica.Disk(), &n.env.Timing
-	wait := min(timing.LeaderWait+env.MostSyncs*disk.Sync, timing.LongestWait())
-	ctx, cancel := context.WithTimeout(ctx, wait)
-	defer cancel()
-	if !chans.Await(ctx, n.replica.WaitApplied(index)) {
-		return fmt.Errorf("%w: this node is behind the leader: %w", ErrNoLeader, ctx.Err())
-	}
-	n.replica.WasCurrentAt(began)
-	return nil
+	defer n.calls.Done()
+	return n.router.CatchUp(ctx)
 }
 
 // Backup is one version of all that is replicated.

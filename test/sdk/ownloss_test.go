@@ -8,7 +8,6 @@ import (
 
 	"lockd/api"
 	"lockd/client"
-	"lockd/gate"
 )
 
 // unwarned returns a client that the node tells of a loss only in 20 minutes.
@@ -59,9 +58,6 @@ func TestAGuardThatStillHoldsItsLockDoesNotEnd(t *testing.T) {
 	nodes := must[[]*lockd](t)(startCluster(1))
 	t.Cleanup(func() { stopAll(t, nodes) })
 	ctx, c, other, foreign := within(t), unwarned(t), unwarned(t), connect(t, nodes[0].url)
-	// A session gets its client's id only once the new cluster has reached the level for that.
-	for must[*api.Status](t)(foreign.Status(ctx)).Level < gate.ClientIDLevel {
-	}
 	run := client.WithRun("spared")
 	g := must[*client.Guard](t)(c.RLock(ctx, "spared", run))
 	check := func(after string) {

@@ -10,6 +10,7 @@ import (
 	"lockd/cluster/internal/leader"
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/rpc"
+	"lockd/internal/chans"
 
 	"github.com/hashicorp/raft"
 )
@@ -72,6 +73,26 @@ func (r *Router) CurrentAt() time.Time {
 		}
 	}
 	return at
+}
+
+// CatchUp returns when this node has applied everything that was answered anywhere in the cluster before the call.
+// The errors are those of Retry.
+func (r *Router) CatchUp(ctx context.Context) error {
+	began := r.env.Clock()
+	response, err := Read.Ask(ctx, r, replica.ReadRequest{})
+	if err != nil {
+		return err
+	}
+	// This node's disk may have to write the entry first, and then the one that tells it of the commit.
+	disk, timing := r.replica.Disk(), &r.env.Timing
+	wait := min(timing.LeaderWait+env.MostSyncs*disk.Sync, timing.LongestWait())
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	if !chans.Await(ctx, r.replica.WaitApplied(response.Index)) {
+		return fmt.Errorf("%w: this node is behind the leader: %w", env.ErrNoLeader, ctx.Err())
+	}
+	r.replica.WasCurrentAt(began)
+	return nil
 }
 
 // An Op is one kind of request to the leader.
