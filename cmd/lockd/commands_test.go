@@ -3,11 +3,13 @@ package main
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"os"
 	"os/user"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"lockd/cmd/lockd/internal/config"
 	"lockd/cmd/lockd/internal/service"
@@ -66,6 +68,22 @@ func TestJoinAsksForALineThatWorks(t *testing.T) {
 		args := append([]string{"lockd", "join", "--data-dir", t.TempDir()}, c.args...)
 		if code := run(context.Background(), args, nil, new(bytes.Buffer), &stderr); code != exitUsage || !strings.Contains(stderr.String(), c.want) {
 			t.Errorf("%v: exit %d: %s", c.args, code, &stderr)
+		}
+	}
+}
+
+func TestJoinDoesNotRepeatATokenThatStandsInPlaceOfTheAddress(t *testing.T) {
+	keys, err := clusterkey.New(rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	token := keys.Invite("n2-00000002", time.Now().Add(time.Hour))
+	for _, given := range [][]string{{token}, {token, "127.0.0.1:1"}, {token, token}} {
+		var output bytes.Buffer
+		args := append([]string{"lockd", "join", "--data-dir", t.TempDir()}, given...)
+		code := run(t.Context(), args, []string{tokenVariable + "=" + token}, &output, &output)
+		if text := output.String(); code != exitUsage || !strings.Contains(text, "ADDRESS") || strings.Contains(text, token) {
+			t.Errorf("%d arguments: exit %d: %s", len(given), code, text)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"lockd/cmd/lockd/internal/config"
 	"lockd/cmd/lockd/internal/enroll"
 	"lockd/cmd/lockd/internal/service"
+	"lockd/internal/clusterkey"
 	"lockd/internal/textfile"
 )
 
@@ -39,6 +40,10 @@ func (p *program) joinCommand() *cli.Command {
 			args := c.Args()
 			if args.Len() < 1 || args.Len() > 2 {
 				return fmt.Errorf("%w: ADDRESS and TOKEN are needed, flags before them: "+
+					"run the line that 'lockd init' or 'lockctl member invite' has printed", config.ErrUsage)
+			}
+			if _, err := clusterkey.ParseToken(args.First()); err == nil { // it would reach the log and the name server
+				return fmt.Errorf("%w: the first argument is the token, but ADDRESS comes first: "+
 					"run the line that 'lockd init' or 'lockctl member invite' has printed", config.ErrUsage)
 			}
 			token, err := p.readToken(args.Get(1))
