@@ -5,12 +5,14 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"lockd/api"
 	"lockd/cluster"
 	"lockd/fsm/membership"
 	"lockd/internal/memberid"
 	"lockd/transport/httpapi/internal/operation"
+	"lockd/transport/httpapi/internal/problem"
 )
 
 // memberHandler lists and changes the members of the cluster.
@@ -69,6 +71,7 @@ func (r *request) newMember() string {
 
 func (h *memberHandler) sendInvitation(x *exchange, id string) *api.Problem {
 	command, until := h.Membership.Invite(id)
+	h.Logger.Info("member invited", "id", id, "until", until.UTC().Format(time.RFC3339), "by", problem.UserName(x.who.User))
 	return x.ok(api.Invitation{Name: memberid.Name(id), ID: id, Command: command, ExpiresAt: until.UTC()})
 }
 

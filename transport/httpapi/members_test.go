@@ -1,13 +1,17 @@
 package httpapi_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
+
+	"github.com/hashicorp/go-hclog"
 
 	"lockd/api"
 	"lockd/cluster"
@@ -68,6 +72,24 @@ func TestAMemberIsListedInvitedAndReplaced(t *testing.T) {
 		want.Replaceable = true
 		expect()
 		h.local(http.MethodPost, "/v1/members/replace", `{"name":"`+memberID+`"}`).is(200)
+	})
+}
+
+func TestAnInvitationIsLoggedWithoutItsToken(t *testing.T) {
+	var log bytes.Buffer
+	var writing sync.Mutex
+	configure := func(c *httpapi.Config) {
+		c.Membership = neighbours{}
+		c.Logger = hclog.New(&hclog.LoggerOptions{Output: &log, Mutex: &writing})
+	}
+	withConfig(t, configure, func(t *testing.T, h *harness) {
+		var invited api.Invitation
+		h.local(http.MethodPost, "/v1/members/invite", `{"name":"n2"}`).is(200).read(&invited)
+		writing.Lock()
+		defer writing.Unlock()
+		if text := log.String(); !strings.Contains(text, "id="+invited.ID) || strings.Contains(text, invited.Command) {
+			t.Errorf("the log: %s", text)
+		}
 	})
 }
 
