@@ -140,8 +140,7 @@ func (a *app) sayVerdict(ctx context.Context, r *request, v *verdict, isKept boo
 		a.out.Say("%s", note)
 	}
 	if isKept {
-		steps, _ := advice.Kept(ctx, r.cluster, v.release.Run, v.release.Names)
-		a.out.Say("the lock stays kept%s", steps)
+		a.out.Say("the lock stays kept%s", advice.Kept(ctx, r.cluster, v.release.Run, v.release.Names).Steps)
 	}
 }
 

@@ -3,7 +3,7 @@
 import { pathOf, send } from "./api.js";
 import { ask, reasonField } from "./dialog.js";
 import { h } from "./dom.js";
-import { duration, fact, finished, holder, linked, nameText, path, text, time } from "./format.js";
+import { duration, fact, holder, howEnded, linked, nameText, path, text, time } from "./format.js";
 import { situationOf } from "./obstacles.js";
 
 // blockedFacts takes the history of the name, which may no longer contain the hold.
@@ -32,7 +32,7 @@ function result(hold, ending) {
   if (hold.until_success && hold.min_hold_until) return h("b", { class: "good" }, "succeeded");
   if (hold.ended === "closed") return "stopped without a result";
   if (hold.ended === "released") return ending ? "no failure was reported" : "not in the history any more";
-  return h("b", { class: "warn" }, finished(hold));
+  return h("b", { class: "warn" }, howEnded(hold));
 }
 
 export function askToUnblock(name, hold, endings) {

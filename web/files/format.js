@@ -112,8 +112,8 @@ export const passes = ({ through, also_through = [] }) =>
 // until its job has stopped.
 export const hasEnded = (hold) => Boolean(hold) && !hold.run_id;
 
-// finished says how such a hold has ended, in one word.
-export const finished = ({ ended }) => (["expired", "broken"].includes(ended) ? ended : "finished");
+// howEnded says how such a hold has ended, in one word. The hold does not tell whether its job has failed.
+export const howEnded = ({ ended }) => (["expired", "broken"].includes(ended) ? ended : "ended");
 
 export function blockedUntil({ min_hold_until, stopping_run_id }) {
   if (min_hold_until) return ["blocked until ", time(min_hold_until)];

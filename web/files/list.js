@@ -5,7 +5,7 @@ import { get } from "./api.js";
 import { unknownName, wildcardNote } from "./coverage.js";
 import { h } from "./dom.js";
 import {
-  blockedUntil, commands, count, details, duration, endOf, finished, hasEnded, joined, linked, nameText, number,
+  blockedUntil, commands, count, details, duration, endOf, hasEnded, howEnded, joined, linked, nameText, number,
   ownReason, path, program, sub, table, text, time, timeLeft,
 } from "./format.js";
 import { freezeInBrief } from "./freeze.js";
@@ -191,6 +191,6 @@ function heldBy({ ref, holder, holder_count, covered_by, awaited_tree, limit }) 
   if (!holder && covered_by) return sub("covered by ", path(covered_by));
   if (!holder) return awaited_tree && sub("a tree lock waits for ", path(awaited_tree));
   const others = holder_count > 1 && h("span", { class: "sub" }, ` and ${number(holder_count - 1)} more`);
-  if (hasEnded(holder)) return [finished(holder), others, h("div", { class: "sub whole" }, blockedUntil(holder))];
+  if (hasEnded(holder)) return [howEnded(holder), others, h("div", { class: "sub whole" }, blockedUntil(holder))];
   return [program(holder), others, sub(details(holder, ref && holder.mode === "shared" && !limit && "shared"))];
 }

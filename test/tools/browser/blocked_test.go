@@ -14,7 +14,7 @@ func TestAFinishedJobLooksFinishedAndCanBeUnblocked(t *testing.T) {
 	n.moveTo(0)
 	b.open(n.url)
 	b.sees(`[data-key="ref lab"]`, "0 free · 1 blocked 0$")
-	b.sees(`[data-key="ref invoices"]`, `^invoices finished blocked until [^·]* 0$`)
+	b.sees(`[data-key="ref invoices"]`, `^invoices ended blocked until [^·]* 0$`)
 	b.show("view=resources")
 	b.sees(".tiles, #list tbody", "^0 free 0 in use 1 blocked .* lab/pixel blocked blocked until ")
 
@@ -41,7 +41,7 @@ func TestOldestFirstBeginsWithAHungJob(t *testing.T) {
 	}
 	b.open(n.url + "/#order=oldest")
 	b.sees("#list tbody", "^jobs 1 job 1 running 7 h jobs/invoices 0 deploy-.* "+
-		"finished finished blocked until [^·]* 0$")
+		"finished ended blocked until [^·]* 0$")
 	b.look("oldest")
 
 	b.show("ref=jobs/invoices")
@@ -64,5 +64,5 @@ func TestTheMinHoldOfAJobHasOneWordEverywhere(t *testing.T) {
 	b.sees("#list tbody", "jobs/bad .*failed .*blocked until .* jobs/good .*ok blocked until ")
 	b.look("done")
 	b.show("ref=jobs/good&search=jobs/good")
-	b.sees("#list tbody, #lock", "^jobs/good finished blocked until .* reference · blocked .* Blocked until ")
+	b.sees("#list tbody, #lock", "^jobs/good ended blocked until .* reference · blocked .* Blocked until ")
 }

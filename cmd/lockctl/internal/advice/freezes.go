@@ -12,11 +12,18 @@ import (
 	"lockd/cmd/lockctl/internal/render"
 )
 
-// ThroughFlags returns the flags with which a hotfix passes the freezes.
-func ThroughFlags(freezes []api.Freeze) string {
+// ThroughFlags returns the flags with which a hotfix passes the freezes, and those of the holds that it can pass
+// (rule 25).
+func ThroughFlags(freezes []api.Freeze, holds ...api.NamedHold) string {
 	var refs []string
 	for _, f := range freezes {
 		refs = append(refs, f.Ref)
+	}
+	for _, h := range holds {
+		isTreeLock := h.Scope == api.Tree && h.Through == "" && h.Limit == 0
+		if !locks.HasEnded(h.Hold) && !locks.IsAtWork(h.Hold) && (h.Kept || isTreeLock) {
+			refs = append(refs, h.Ref)
+		}
 	}
 	return render.JoinFunc(locks.Distinct(refs), " ", func(ref string) string {
 		return "--through " + render.Pasteable(ref)

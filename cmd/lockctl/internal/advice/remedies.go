@@ -51,27 +51,37 @@ func Remedies(ctx context.Context, cluster *client.Client, freezes []api.Freeze,
 	return lines
 }
 
-// Kept says how to release those of the names that run has kept after its job, in a text that continues a
-// sentence. A kept hold has a new token, so it reads them. The text is empty if there are none, or after an error.
-func Kept(ctx context.Context, cluster *client.Client, run string, names []string) (text string, isFailure bool) {
+// KeptHolds describes the holds that a run has kept after its job.
+type KeptHolds struct {
+	// Steps says how to release them, in a text that continues a sentence.
+	Steps     string
+	IsFailure bool
+	// Lasts is the longest time for which one is kept. A min-hold or a lock delay can prolong it (rule 24).
+	Lasts time.Duration
+}
+
+// Kept reads what run has kept of the names, because a kept hold has a new token. The result is zero if there is
+// nothing, or after an error.
+func Kept(ctx context.Context, cluster *client.Client, run string, names []string) (kept KeptHolds) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), keptLookupTime)
 	defer cancel()
 	state, err := cluster.RunGet(ctx, run, client.Most(locks.MaxRead))
 	if err != nil {
-		return "", false
+		return kept
 	}
 	for _, h := range state.Holds {
 		if !h.Kept || !slices.Contains(names, h.Key+h.Ref) {
 			continue
 		}
-		isFailure = isFailure || h.Failure != ""
-		if text == "" {
-			text = ". " + strings.TrimSpace(sentences(InTheWay{Holds: []api.NamedHold{h}}.Lines()))
+		kept.IsFailure = kept.IsFailure || h.Failure != ""
+		kept.Lasts = max(kept.Lasts, h.EndsAt.Sub(h.AcquiredAt).Round(time.Second))
+		if kept.Steps == "" {
+			kept.Steps = ". " + strings.TrimSpace(sentences(InTheWay{Holds: []api.NamedHold{h}}.Lines()))
 		} else {
-			text += "; " + ReleaseCommand(entryOf(h), h.Hold)
+			kept.Steps += "; " + ReleaseCommand(entryOf(h), h.Hold)
 		}
 	}
-	return text, isFailure
+	return kept
 }
 
 // sentences begins each line with a newline and a capital letter.

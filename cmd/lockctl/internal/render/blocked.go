@@ -32,12 +32,12 @@ func Stopping(h api.Hold) string {
 	return "run " + h.StoppingRunID + " may still be at work; the cluster waits for it, for up to 10s after the break"
 }
 
-// RewordIfBlocked makes the last row of t look finished if its hold h has ended.
+// RewordIfBlocked says so in the last row of t if its hold h has ended.
 func (t *Table) RewordIfBlocked(h api.Hold) {
 	if !locks.HasEnded(h) {
 		return
 	}
-	t.Reword("RUN", "(finished)")
+	t.Reword("RUN", "(ended)") // the hold does not tell whether its job has failed
 	if h.Ended == api.Expired || h.Ended == api.WasBroken {
 		t.Reword("RUN", "("+h.Ended+")")
 	}
@@ -59,6 +59,8 @@ func Ending(e api.Ending) string {
 	switch {
 	case e.End == api.WasBroken:
 		return "lost its lock" + at + ", because it was " + Taken(e)
+	case e.Failure != "" && e.Unfinished:
+		return "was cancelled" + at + ": " + Printable(e.Failure)
 	case e.Failure != "":
 		return "failed" + at + ": " + Printable(e.Failure)
 	case e.End == api.Expired:

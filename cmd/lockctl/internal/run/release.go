@@ -93,19 +93,19 @@ func (x *execution) release(ctx context.Context, f *failure) bool {
 		x.sayUnreleased(err, f == nil)
 	case x.KeepOnFailure > 0 && f != nil && f.counts:
 		x.status.Kept = true
-		steps, _ := advice.Kept(ctx, x.cluster, x.RunID, names)
-		x.Out.Say("%s, so %s is kept for %v%s", f.text, render.Name(strings.Join(names, ", ")), x.KeepOnFailure,
-			cmp.Or(steps, ". See: "+render.Command("why "+x.Kind.Flag(), names[0])))
+		kept := advice.Kept(ctx, x.cluster, x.RunID, names)
+		x.Out.Say("%s, so %s is kept for %v%s", f.text, render.Name(strings.Join(names, ", ")),
+			max(x.KeepOnFailure, kept.Lasts), cmp.Or(kept.Steps, ". See: "+render.Command("why "+x.Kind.Flag(), names[0])))
 	case f == nil:
 		x.status.released()
 		for _, note := range notes {
 			x.Out.Say("%s", note)
 		}
 	default:
-		steps, isKeptAgain := advice.Kept(ctx, x.cluster, x.RunID, names) // CMD may have been a retry
-		x.status.Kept = isKeptAgain
-		if isKeptAgain {
-			x.Out.Say("%s stays kept after its earlier failure%s", render.Name(strings.Join(names, ", ")), steps)
+		again := advice.Kept(ctx, x.cluster, x.RunID, names) // CMD may have been a retry
+		x.status.Kept = again.IsFailure
+		if again.IsFailure {
+			x.Out.Say("%s stays kept after its earlier failure%s", render.Name(strings.Join(names, ", ")), again.Steps)
 		} else {
 			x.status.released()
 		}

@@ -30,10 +30,12 @@ func (e *Explanation) Steps() []advice.Step {
 	all := append(e.waitStep(),
 		step(render.Command("watch", e.Name), "see when something happens to it"),
 		step(render.Command("history "+e.Kind.Flag(), e.Name), "see how its last holds ended"))
+	inTheWay := e.inTheWay()
 	if len(e.Freezes) > 0 {
-		all = append(all, e.runStep(advice.ThroughFlags(e.Freezes)+" --reason WHY ", "pass as a hotfix")...)
+		through := advice.ThroughFlags(e.Freezes, inTheWay.Holds...)
+		all = append(all, e.runStep(through+" --reason WHY ", "pass as a hotfix")...)
 	}
-	all = append(all, e.inTheWay().Steps()...)
+	all = append(all, inTheWay.Steps()...)
 	for _, h := range e.CoveredBy {
 		var user []string
 		if h.User != "" {
