@@ -58,7 +58,7 @@ func TestThePagesCommandsCanBePastedIntoEveryShell(t *testing.T) {
 				printf '#!/bin/sh\nprintf %%s "$LOCKD_REF$LOCKD_KEY" >locked\n' >COMMAND
 				chmod +x COMMAND; PATH=$PWD:$PATH
 				for name in '=ls' '$(touch ran)' "a\\';touch ran;echo \\'" $'b\u200b\\\';touch ran;\'!' \
-					'#c' '~' '%self' '{d,e}' 'f/*' 'g/a g/b' 'h/.../i' "$(printf '\140touch ran\140')"; do
+					'#c' '~' '%self' '{d,e}' 'f/*' 'g/a g/b' 'h/.../i' 'j/$K' "$(printf '\140touch ran\140')"; do
 					for key in '' --key; do
 						lockctl run $key --literal "$name" -- true 2>log || cat log
 						rm -f locked

@@ -15,8 +15,8 @@ const quoted = (word) => (/^[\w/.:@-]+$/.test(word) ? word : `'${word.replace(/[
  */
 export function commandsFor(text, isKey) {
   const isLikeFlag = text.startsWith("-");
-  const isLikePatternOrList = /\*|\/\.\.\.|\/.*[\s,].*\//.test(text); // lockctl would refuse it as a mistake
-  const words = [isKey && "--key", isLikePatternOrList && "--literal", isLikeFlag && "--", quoted(text)];
+  const isLikeMistake = /[*$]|\/\.\.\.|\/.*[\s,].*\//.test(text); // lockctl would refuse a pattern, a variable or a list
+  const words = [isKey && "--key", isLikeMistake && "--literal", isLikeFlag && "--", quoted(text)];
   const name = words.filter(Boolean).join(" ");
   const lines = [`lockctl why ${name}`, `lockctl history ${name}`];
   return isLikeFlag ? lines : [...lines, `lockctl run ${name} -- COMMAND`];

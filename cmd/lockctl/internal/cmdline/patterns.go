@@ -7,12 +7,13 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"lockd/cmd/lockctl/internal/lazyregexp"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
 
-// References look like paths, so people write them as they would for a shell: prod/, 'prod/*', "$list". All of
-// these are valid names, and none does what it seems to do. lockctl refuses them without --literal.
+// References look like paths, so people write them as they would for a shell: prod/, 'prod/*', "$list", 'prod/$APP'.
+// All of these are valid names, and none does what it seems to do. lockctl refuses them without --literal.
 
 // A nameUse says what a command does with its names.
 type nameUse int
@@ -89,10 +90,13 @@ func (l *Line) findPattern(c *cli.Context) *mistake {
 	names := l.names(c.Command)
 	for _, o := range names {
 		var m *mistake
-		switch n := (writtenName{o, c, l.Args, kind}); use {
-		case locksNames:
+		switch n := (writtenName{o, c, l.Args, kind}); {
+		case (use == locksNames || use == freezesTree) && hasVariable(o.word):
+			m = &mistake{why: render.Pasteable(o.word) + " contains a variable that was not expanded. " +
+				"A shell needs double quotes, and systemd ${NAME}"}
+		case use == locksNames:
 			m = n.mistakeInLock(len(names))
-		case freezesTree:
+		case use == freezesTree:
 			m = n.mistakeInFreeze()
 		default:
 			if m = n.mistakeInLookup(use); m != nil && l.IsKnown(c, kind, o.word, use == usesPrefix) {
@@ -242,6 +246,13 @@ func patternRoot(name string) (root string, isPattern bool) {
 		before += "/" // prod* stands for prod and what is below it
 	}
 	return locks.Clean(before[:strings.LastIndexByte(before, '/')+1]), isPattern
+}
+
+var variable = lazyregexp.New(`(^|[^[:alnum:]$])\$[A-Za-z_]|\$\{`)
+
+// hasVariable reports whether a name looks like "prod/$APP". Names such as "Outer$Inner" do not.
+func hasVariable(name string) bool {
+	return strings.Contains(name, "$") && variable().MatchString(name)
 }
 
 // listWords splits an argument where a shell or a person would.

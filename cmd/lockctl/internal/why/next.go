@@ -98,7 +98,7 @@ func (e *Explanation) runStep(flags, effect string) []advice.Step {
 	if e.Kind == locks.Key && strings.HasPrefix(e.Name, "-") {
 		return []advice.Step{}
 	}
-	if strings.ContainsAny(e.Name, "*, ") || strings.Contains(e.Name, "/...") { // it may look like a pattern or a list
+	if strings.ContainsAny(e.Name, "*,$ ") || strings.Contains(e.Name, "/...") { // it may look like a mistake
 		flags += "--literal "
 	}
 	return []advice.Step{step("lockctl run "+e.Kind.Flag()+flags+render.PasteableRef(e.Name)+" -- CMD", effect)}
