@@ -86,6 +86,12 @@ func TestJoinDoesNotRepeatATokenThatStandsInPlaceOfTheAddress(t *testing.T) {
 			t.Errorf("%d arguments: exit %d: %s", len(given), code, text)
 		}
 	}
+	for _, args := range [][]string{{"lockd", token}, {"lockd", "check-config", token}} {
+		var output bytes.Buffer
+		if code := run(t.Context(), args, nil, &output, &output); code != exitUsage || strings.Contains(output.String(), token) {
+			t.Errorf("%d arguments without join: exit %d: %s", len(args), code, &output)
+		}
+	}
 }
 
 func TestJoinReadsItsTokenFromAVariableOrStandardInput(t *testing.T) {

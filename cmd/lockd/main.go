@@ -18,6 +18,7 @@ import (
 	"lockd/cmd/lockd/internal/logwriter"
 	"lockd/cmd/lockd/internal/service"
 	"lockd/internal/buildinfo"
+	"lockd/internal/clusterkey"
 	"lockd/internal/secret"
 )
 
@@ -61,12 +62,22 @@ func run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 		fmt.Fprintf(log, "lockd: %v\n", err)
 		return exitLater
 	case errors.Is(err, config.ErrUsage):
-		fmt.Fprintf(log, "lockd: %s\n%s\n", secret.Mask(err.Error()), usageHint)
+		fmt.Fprintf(log, "lockd: %s\n%s\n", withoutSecrets(err.Error(), args), usageHint)
 		return exitUsage
 	default:
-		fmt.Fprintf(log, "lockd: %s\n", secret.Mask(explainFailure(err)))
+		fmt.Fprintf(log, "lockd: %s\n", withoutSecrets(explainFailure(err), args))
 		return exitFailed
 	}
+}
+
+// withoutSecrets also hides a join token among args. Only its checksum tells it from a name.
+func withoutSecrets(text string, args []string) string {
+	for _, arg := range args {
+		if _, err := clusterkey.ParseToken(arg); err == nil {
+			text = strings.ReplaceAll(text, arg, secret.Hide(arg))
+		}
+	}
+	return secret.Mask(text)
 }
 
 // explainFailure does not blame the disk if this user may not use the data directory.
