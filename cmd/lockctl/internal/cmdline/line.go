@@ -119,9 +119,10 @@ func (l *Line) String() string {
 }
 
 // Enables reports whether the line names command, such as "lockctl hold", and switches its boolean
-// flag on. It also works for a line that cannot be parsed.
+// flag on. It also works for a line that cannot be parsed, or in which the flag stands in place of a value.
 func (l *Line) Enables(command, flag string) bool {
-	return l.name == command && (slices.Contains(l.command, flag) || slices.Contains(l.command, flag+"=true"))
+	return l.name == command && (slices.Contains(l.Args, flag) || slices.Contains(l.command, flag) ||
+		slices.Contains(l.command, flag+"=true"))
 }
 
 // SayMistake says what the line probably meant, unless it looks right or the user has been told.

@@ -87,6 +87,9 @@ func findMistake(command *cli.Command, args []string) *mistake {
 	if command.HelpName == "lockctl ssh" {
 		return nil // its arguments are not lockctl's
 	}
+	if m := swallowedFlag(command, args); m != nil {
+		return m
+	}
 	takesNames := command.ArgsUsage != ""
 	isLiteral := slices.Contains(args[:max(dashes, 0)], "--literal")
 	for i := range operands {
@@ -103,6 +106,25 @@ func findMistake(command *cli.Command, args []string) *mistake {
 		if isRun && !isLiteral && isProgram(operands, i, args[dashes+1:]) {
 			return forgottenDashes(args, operands[i], i == 0)
 		}
+	}
+	return nil
+}
+
+// swallowedFlag recognises a flag in the place of a value, as "--run-id $EMPTY --tree" leaves it.
+func swallowedFlag(command *cli.Command, args []string) *mistake {
+	for i := 1; i+1 < len(args) && args[i] != "--"; i++ {
+		if !TakesValue(command.Flags, args[i]) {
+			continue
+		}
+		flag, value := args[i], args[i+1]
+		name, _, _ := strings.Cut(strings.TrimLeft(value, "-"), "=")
+		if strings.HasPrefix(value, "-") && findFlag(command.Flags, name) != nil {
+			return &mistake{
+				why:       fmt.Sprintf("%s has no value, because %s is a flag", flag, render.Pasteable(value)),
+				otherwise: "write " + flag + "=" + render.ShellQuote(value),
+			}
+		}
+		i++
 	}
 	return nil
 }
