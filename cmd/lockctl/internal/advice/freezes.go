@@ -34,16 +34,20 @@ func ThroughFlags(freezes []api.Freeze, holds ...api.NamedHold) string {
 // request may be for a pool, and must not be sent to a broken device.
 func hotfixHint(conflicts []api.Conflict) string {
 	var freezes []api.Freeze
+	var holds []api.NamedHold
 	for _, c := range conflicts {
 		if len(c.Freezes) == 0 {
 			return ""
 		}
 		freezes = append(freezes, c.Freezes...)
+		for _, h := range c.Holders {
+			holds = append(holds, locks.Reference.Named(h.Ref, h))
+		}
 	}
 	if len(freezes) == 0 {
 		return ""
 	}
-	return "\nFor a hotfix, add " + ThroughFlags(freezes) + " --reason WHY"
+	return "\nFor a hotfix, add " + ThroughFlags(freezes, holds...) + " --reason WHY"
 }
 
 // NotFrozen adds what to do to an error of client.Freeze.
