@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -22,6 +23,7 @@ import (
 	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/lockenv"
+	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 	"lockd/cmd/lockctl/internal/run"
 )
@@ -110,6 +112,23 @@ func (a *app) renewalCommands(c *cli.Context, session string) (string, error) {
 %[2]s=$(%[3]s keepalive --exported --pid "$%[1]s")
 `
 	return fmt.Sprintf(commands, lockenv.Shell, lockenv.Renewer, render.ShellQuote(program)), nil
+}
+
+// checkNotInherited refuses a plain release of a lock that the caller has only inherited. It is probably the clean-up
+// of a child script, and the exporting shell would work on without the lock.
+func (a *app) checkNotInherited(r *request, run string, gives []api.LockGive) error {
+	isExplicit := outcomeFlag(r.Context) != "" || r.IsSet("token") || r.IsSet("session")
+	if isExplicit || run != a.env.Get(lockenv.Run) || !a.isExportedByAnotherShell() {
+		return nil
+	}
+	exported := strings.Split(a.env.Get(lockenv.Ref), "\n")
+	for _, give := range gives {
+		if slices.Contains(exported, locks.Clean(give.Ref)) {
+			return exit.Usagef("%s: a shell around this script has exported %s, and releases it when it exits. "+
+				`To release it here, add --session "$%s"`, r.Command.HelpName, render.Name(give.Ref), lockenv.Session)
+		}
+	}
+	return nil
 }
 
 // isExportedByAnotherShell reports whether the caller has only inherited the exported lock from a shell that still

@@ -152,6 +152,9 @@ With --token and break permission, it also releases another user's kept or persi
 					return err
 				}
 			}
+			if err := a.checkNotInherited(r, run, refs); err != nil {
+				return err
+			}
 			err = a.releaseLocks(ctx, r, map[string][]api.LockGive{run: refs}, a.releaseAsScript)
 			return a.liftByToken(ctx, r, locks.Reference, run, err)
 		}),
@@ -205,10 +208,6 @@ func (a *app) exportedLocks(r *request) ([]api.LockGive, error) {
 	names, tokens := a.env.Get(lockenv.Ref), strings.Split(a.env.Get(lockenv.Token), "\n")
 	if names == "" {
 		return nil, exit.Usagef("%s: name the references, or let \"lockctl lock acquire --export\" set %s", r.Command.HelpName, lockenv.Ref)
-	}
-	if outcomeFlag(r.Context) == "" && a.isExportedByAnotherShell() {
-		return nil, exit.Usagef("%s: a shell around this script has exported %s, and releases it when it exits. "+
-			"To release it here, name it", r.Command.HelpName, render.Name(strings.ReplaceAll(names, "\n", ", ")))
 	}
 	var refs []api.LockGive
 	for i, name := range strings.Split(names, "\n") {
