@@ -49,7 +49,8 @@ func TestASmallFileThatExpandsIsRefusedBeforeItTakesMemory(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %.200v, want %q", name, err, c.want)
 		}
-		if took := after.TotalAlloc - before.TotalAlloc; took > mostPerByte*uint64(len(c.text)) {
+		// With the race detector, a sync.Pool drops items on purpose, so package regexp allocates again and again.
+		if took := after.TotalAlloc - before.TotalAlloc; !raceDetector && took > mostPerByte*uint64(len(c.text)) {
 			t.Errorf("%s: %d bytes have allocated %d", name, len(c.text), took)
 		}
 	}
