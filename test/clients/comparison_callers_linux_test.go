@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// callers are numbered clients, which each choose a node on their own. They take shared locks with the default TTL.
+// callers are numbered clients, which each choose a node on their own. They take shared locks with measuredTTL.
 type callers interface {
 	// start has a client lock ref in the background.
 	start(number int, ref string, wait time.Duration)
