@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"crypto/rand"
 	"errors"
 	"slices"
@@ -14,6 +15,9 @@ import (
 	"lockd/transport/httpapi/internal/operation"
 	"lockd/transport/httpapi/internal/problem"
 )
+
+// maxCatchUpTime is short, because a node that has removed itself may get no more entries.
+const maxCatchUpTime = time.Second
 
 // memberHandler lists and changes the members of the cluster.
 type memberHandler struct{ *Config }
@@ -99,6 +103,9 @@ func (h *memberHandler) changeMembers(x *exchange, op membership.Op) (membership
 	case err != nil:
 		return result, operation.NodeProblem(err, nil)
 	default:
+		ctx, cancel := context.WithTimeout(x.r.Context(), maxCatchUpTime)
+		defer cancel()
+		_ = h.Node.CatchUp(ctx) // so that the next list here shows the change; it is made anyway
 		return result, membersRefused(result)
 	}
 }

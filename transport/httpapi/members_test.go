@@ -75,6 +75,33 @@ func TestAMemberIsListedInvitedAndReplaced(t *testing.T) {
 	})
 }
 
+// laggingNode is a follower that applies a change of members only when it catches up.
+type laggingNode struct {
+	*cluster.Node
+	listed []membership.Listed
+}
+
+func (n *laggingNode) ListMembers() []membership.Listed { return n.listed }
+
+func (n *laggingNode) CatchUp(ctx context.Context) error {
+	n.listed = n.Node.ListMembers()
+	return n.Node.CatchUp(ctx)
+}
+
+func TestAFollowerListsTheChangeOfMembersThatItHasConfirmed(t *testing.T) {
+	configure := func(c *httpapi.Config) {
+		c.Membership, c.Node = neighbours{}, &laggingNode{Node: c.Node.(*cluster.Node)}
+	}
+	withConfig(t, configure, func(t *testing.T, h *harness) {
+		h.local(http.MethodPost, "/v1/members/replace", `{"name":"n1"}`).is(200)
+		var list api.MemberList
+		h.local(http.MethodGet, "/v1/members", "").is(200).read(&list)
+		if len(list.Members) != 1 || !list.Members[0].Replaceable {
+			t.Errorf("%+v", list.Members)
+		}
+	})
+}
+
 func TestAnInvitationIsLoggedWithoutItsToken(t *testing.T) {
 	var log bytes.Buffer
 	var writing sync.Mutex
