@@ -52,16 +52,22 @@ func (s *search) explain(ops []Op) porcupine.CheckResult {
 		}
 	}
 	blocks := unexplainedBlocks(ops)
-	var likely, unlikely []Op
+	var shown, suspects, unlikely []Op
 	for _, op := range ops {
 		isSoonAfter := func(at int64) bool { return at > op.Start && at-op.Start < int64(time.Minute) }
-		mayBeSeen := seen[op.Run] || op.Delay+op.MinHold > 0 && slices.ContainsFunc(blocks, isSoonAfter)
-		if op.Kind == Acquire && op.Outcome == Unknown && !mayBeSeen {
+		switch {
+		case op.Kind != Acquire || op.Outcome != Unknown || seen[op.Run]:
+			shown = append(shown, op)
+		case op.Delay+op.MinHold > 0 && slices.ContainsFunc(blocks, isSoonAfter):
+			suspects = append(suspects, op)
+		default:
 			unlikely = append(unlikely, op)
-		} else {
-			likely = append(likely, op)
 		}
 	}
+	if s.isExplainedByOne(shown, suspects, blocks) {
+		return porcupine.Ok
+	}
+	likely := slices.Concat(shown, suspects)
 	if result := s.check(likely); result != porcupine.Illegal || len(unlikely) == 0 {
 		return result
 	}
@@ -74,6 +80,30 @@ func (s *search) explain(ops []Op) porcupine.CheckResult {
 		}
 	}
 	return s.check(ops)
+}
+
+// isExplainedByOne reports whether ops have an order together with one of the suspects, each of which may have left a
+// blocked name. It begins with those that were sent last before such a name was seen, and spends a part of the budget.
+func (s *search) isExplainedByOne(ops, suspects []Op, blocks []int64) bool {
+	const guesses, shares = 10, 30
+	lead := func(op Op) int64 {
+		shortest := int64(Never)
+		for _, at := range blocks {
+			if at > op.Start {
+				shortest = min(shortest, at-op.Start)
+			}
+		}
+		return shortest
+	}
+	byLead := slices.SortedFunc(slices.Values(suspects), func(a, b Op) int { return cmp.Compare(lead(a), lead(b)) })
+	for _, op := range byLead[:min(len(byLead), guesses)] {
+		guess := &search{sessions: s.sessions, budget: s.budget / shares}
+		result := guess.check(append(slices.Clip(ops), op))
+		if s.used += guess.used; result == porcupine.Ok {
+			return true
+		}
+	}
+	return false
 }
 
 // unexplainedBlocks returns when answers showed a blocked name whose token no grant has. Such a holder has no run, so

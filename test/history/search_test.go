@@ -84,6 +84,23 @@ func TestUnansweredAcquiresThatShowOnlyAsBlockedNamesAreFound(t *testing.T) {
 	}
 }
 
+func TestOneBlockedNameAmongManyUnansweredAcquiresWithADelayIsExplained(t *testing.T) {
+	for _, isWrong := range []bool{false, true} {
+		s := new(script)
+		for i := range 40 {
+			s.acquire("r:top/a", fmt.Sprint("x", i), 0, shared, delayed, unknown)
+		}
+		s.session(Open, "s").acquire("r:top/b", "y", 0, in("s"), delayed, unknown).pause(3 * second)
+		s.read("r:top/b", Holder{Token: 1}).read("r:top/a")
+		if isWrong {
+			s.read("r:top/c", Holder{Token: 2}) // no run has asked for it
+		}
+		if wrong, _ := Linearize(s.ops, testBudget); len(wrong) > 0 != isWrong {
+			t.Errorf("Linearize finds %v", wrong)
+		}
+	}
+}
+
 func TestARefusalNeedsEnoughUnansweredAcquiresToReachTheLimit(t *testing.T) {
 	for count, isWrong := range []bool{true, true, false} {
 		s := new(script)
