@@ -37,3 +37,29 @@ func TestAFloodOfRefusedConnectionsIsOneLineInTheLog(t *testing.T) {
 		t.Errorf("%.1000s", &log)
 	}
 }
+
+// logLines passes on each line that a logger writes.
+type logLines chan string
+
+func (lines logLines) Write(line []byte) (int, error) {
+	lines <- string(line)
+	return len(line), nil
+}
+
+func TestAnotherRefusalDoesNotHoldBackTheUpgradeStep(t *testing.T) {
+	lines := make(chan string, 10)
+	server := listen(t, func(c *Config) {
+		needsLevel5(c)
+		c.Logger = logdedupe.New(&hclog.LoggerOptions{Output: logLines(lines), Level: hclog.Warn})
+	})
+	for _, c := range []struct {
+		purpose string
+		level   uint32
+		want    string
+	}{{purposeLink, 5, "does not serve"}, {purposeGreet, 4, "stop all nodes"}} {
+		dialAs(t, server.Addr(), hello{Version: protocolVersion, Purpose: c.purpose, Cluster: "blue", MaxLevel: c.level})
+		if line := receive(t, lines, "the warning"); !strings.Contains(line, c.want) {
+			t.Errorf("%s, want %q", line, c.want)
+		}
+	}
+}

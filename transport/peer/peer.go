@@ -245,11 +245,15 @@ func (p *Peer) serve(raw net.Conn) {
 
 // warnRefused logs a refused connection. Load balancers open and close a connection to check the
 // port, which is not worth a warning. Nor is a connection that this node has closed for a reason that another
-// one reports: the logger would take that report for a repeat, and hold it back.
+// one reports.
 func (p *Peer) warnRefused(raw net.Conn, err error) {
 	isClosed := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, net.ErrClosed)
 	if isClosed || p.ctx.Err() != nil {
 		return
 	}
-	p.config.Logger.Warn("refused a peer connection", "remote", raw.RemoteAddr(), "error", err)
+	message := "refused a peer connection"
+	if errors.Is(err, ErrOtherVersion) { // the logger would hold the upgrade step back as a repeat of any other refusal
+		message = "refused a node of another release"
+	}
+	p.config.Logger.Warn(message, "remote", raw.RemoteAddr(), "error", err)
 }
