@@ -54,7 +54,7 @@ var replacedOverSSH = shellCheck(`
 
 var quotedOverSSH = shellCheck(`
 	name='a "b" $HOME'"'s"
-	lockctl run "$name" -- lockctl ssh web1 'echo "$LOCKD_REF,"' "${name@Q}" 2>log
+	lockctl run --literal "$name" -- lockctl ssh web1 'echo "$LOCKD_REF,"' "${name@Q}" 2>log
 	lockctl run early -- ssh web1 lockctl fence early "$LOCKD_FENCE" -- true 2>log; echo $?`,
 	`a "b" $HOME's, a "b" $HOME's`+"\n64")
 

@@ -108,7 +108,7 @@ func TestAUserSeesWhatTheRulesAllow(t *testing.T) {
 		t.Errorf("scripts can read %q", left)
 	}
 	b.click("#list tr:last-child .name")
-	b.sees("#lock", `Holder <img.*lockctl why 'prod/<img .*>'\\''\$\(reboot\)'`)
+	b.sees("#lock", `Holder <img.*lockctl why --literal 'prod/<img .*>'\\''\$\(reboot\)'`)
 	b.sees("main button", "^$")
 	b.sees(".rights", "For a tree lock, you need a rule such as lock prod/.* such as break prod/")
 	b.look("hostile")
