@@ -103,9 +103,13 @@ final class LockFuture extends Stage<HeldLock> {
 
     private void deliverDeferred() {
         Hold hold = deferred.getAndSet(null);
-        if (hold != null) {
-            deliver(hold);
+        if (hold == null) {
+            return;
         }
+        if (!hold.isHeld()) {
+            hold.endUndelivered(); // no work can have begun under it, so its end is no failure
+        }
+        deliver(hold);
     }
 
     @Override

@@ -13,6 +13,8 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.RepeatedTest;
+import org.junit.jupiter.api.RepetitionInfo;
 import org.junit.jupiter.api.Test;
 
 class SuccessTest extends WithNode {
@@ -182,8 +184,10 @@ class SuccessTest extends WithNode {
         assertEquals("0 hold, 0 wait", state());
     }
 
-    @Test
-    void closingIsNoFailureOfAGrantThatTheProgramNeverGot() throws Exception {
+    /** The close races with the thread that watches the grant. */
+    @RepeatedTest(20)
+    void closingIsNoFailureOfAGrantThatTheProgramNeverGot(RepetitionInfo repetition) throws Exception {
+        ref += repetition.getCurrentRepetition();
         track(ref);
         HeldLock first = client.lock(ref);
         var future = client.lockAsync(List.of(ref), KEEP.toBuilder().maxWait(LONG_TTL).build());
