@@ -46,7 +46,7 @@ type world struct {
 func newWorld(level uint32, found findings) *world {
 	w := &world{table: gate.New(), level: level, now: 1000, found: found}
 	w.table.Apply(&gate.Command{Op: &gate.RaiseLevel{Level: level}}, 1)
-	w.table.SetPolicy(breakers{searchUsers[userOps]: searchNames[nameP].Text}, 1)
+	w.table.SetPolicy(breakers{searchUsers[userOps]: ""}, 1)
 	for _, name := range searchNames[:referenceCount] {
 		w.operate(&gate.SetResource{Resource: gate.Resource{Name: name}})
 	}
