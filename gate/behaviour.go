@@ -99,6 +99,8 @@ const (
 
 // Level 6
 const (
+	// Rule 6: a waiting request is refused if it comes to be part of a cycle.
+	lateCyclesAreRefused behaviour = 6
 	// Rule 20: a break leaves the window of min_hold in effect, under a new token.
 	breaksKeepWindow behaviour = 6
 	// Rule 28: a cycle through a nested run is a deadlock (nested_cycles.go).

@@ -107,7 +107,7 @@ func (p *pair) adopt(cmd *gate.Command, want *gate.Outcome, got gate.Outcome) {
 	}
 }
 
-// adoptLateCycle is adoptCycle for a deferred request that was refused as it entered the queue.
+// adoptLateCycle is adoptCycle for a request that was refused while it waited.
 func (m *model) adoptLateCycle(want *gate.EndedRequest, cycle []string) {
 	if isCycle := m.lateCycles[want.Request]; isCycle != nil && isCycle(cycle) {
 		want.Result.Cycle = cycle

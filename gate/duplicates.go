@@ -332,8 +332,7 @@ func (t *Table) admit(deferred *Request) {
 	c := t.claimOf(&r)
 	p, undecided := t.placingOf(c, t.budget.searchFor(&r))
 	if p.cycle != nil {
-		cycle, hidden := p.cycleRuns()
-		t.refuseWaiting(deferred, Result{Code: Deadlock, Run: r.Run, Cycle: cycle, Hidden: hidden})
+		t.refuseForCycle(deferred, &p)
 		return
 	}
 	t.dropRequest(deferred)

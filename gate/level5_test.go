@@ -10,6 +10,15 @@ var level5Scenarios = map[string]string{
 		acquire task a session=t -> acquired a@2 reentrant; moved a to t
 		acquire task a -> acquired a@2 reentrant
 		acquire task a ttl=10s as=p -> acquired a@3 reentrant session=p; moved a to p`,
+	"a waiting run closes a cycle by taking another name": `
+		acquire r1 x -> acquired x@1
+		acquire r2 h -> acquired h@2
+		acquire r3 y -> acquired y@3
+		acquire r4 h wait=20s session=s -> queued position=1 of 1
+		acquire r3 x z wait=20s session=s -> queued position=1 of 1
+		acquire r2 y wait=20s session=s -> queued position=1 of 1
+		acquire r2 z -> acquired z@4
+		release r3 y -> released y@3; r2 acquired y@5`,
 	"another session joins the request": `
 		acquire other a -> acquired a@1
 		acquire task a wait=20s session=s -> queued position=1 of 1

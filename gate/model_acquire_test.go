@@ -156,7 +156,7 @@ func (m *model) grantAtOnce(r gate.Request, a *gate.Acquire) gate.Result {
 	if own, waits := m.waiting(r.Run); waits && hasNewToken && asksDifferently(r, own) {
 		m.replace(own)
 	} else if waits && m.counters.Token > before {
-		m.lineUpAgain(own, own)
+		m.lineUpOrRefuse(own)
 	}
 	return result
 }

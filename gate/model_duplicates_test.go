@@ -233,11 +233,7 @@ func (m *model) admitIfItCan(r gate.Request) bool {
 	queued.Parked = m.mustPark(queued)
 	if _, cycle := m.placed(queued); cycle != nil {
 		m.counters.Number = numbers // a refused request takes no turn
-		then := *m
-		then.holds, then.requests = slices.Clone(m.holds), slices.Clone(m.requests)
-		m.lateCycles[r.Number] = func(cycle []string) bool { return then.isCycle(cycle, queued) }
-		m.leave(r)
-		m.answer(r, gate.Result{Code: gate.Deadlock, Run: r.Run, Cycle: cycle}, nil)
+		m.refuseForCycle(r, queued, cycle)
 		return true
 	}
 	m.deferred = slices.DeleteFunc(m.deferred, hasNumber(r.Number))

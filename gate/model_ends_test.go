@@ -145,7 +145,7 @@ func (m *model) downgrade(op *gate.Downgrade) gate.Result {
 		})
 	}
 	if own, waits := m.waiting(h.Run); waits && wasTreeLock && !isTreeLock(h) {
-		m.lineUpAgain(own, own)
+		m.lineUpOrRefuse(own)
 	}
 	return gate.Result{
 		Code: gate.Downgraded, Run: op.Run, Session: h.Session, At: h.At,

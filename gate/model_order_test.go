@@ -259,3 +259,24 @@ func (m *model) holdersAndSlots(run string) (runs []string) {
 	}
 	return append(runs, m.awaited(r)...)
 }
+
+// lineUpOrRefuse is rules 5 and 6 for a waiting request after the holds of its run have changed.
+func (m *model) lineUpOrRefuse(r gate.Request) {
+	if m.lineUpAgain(r, r) {
+		return
+	}
+	without, again := *m, r
+	without.requests = those(m.requests, func(x gate.Request) bool { return x.Number != r.Number })
+	again.Place.Turn = min(r.Place.Turn, without.turnOf(r))
+	_, cycle := without.placed(again)
+	m.refuseForCycle(r, again, cycle)
+}
+
+// refuseForCycle ends the waiting request r, which would close cycle in the form queued.
+func (m *model) refuseForCycle(r, queued gate.Request, cycle []string) {
+	then := *m
+	then.holds, then.requests = slices.Clone(m.holds), slices.Clone(m.requests)
+	m.lateCycles[r.Number] = func(cycle []string) bool { return then.isCycle(cycle, queued) }
+	m.leave(r)
+	m.answer(r, gate.Result{Code: gate.Deadlock, Run: r.Run, Cycle: cycle}, nil)
+}

@@ -97,7 +97,7 @@ func (m *model) setResource(op *gate.SetResource) gate.Result {
 	for _, h := range m.holds {
 		r, waits := m.waiting(h.Run)
 		if waits && covers(h.Name, h.Scope, op.Name, gate.Node) && slices.ContainsFunc(m.requests, selects) {
-			m.lineUpAgain(r, r)
+			m.lineUpOrRefuse(r)
 		}
 	}
 	return gate.Result{Code: gate.Done, Count: 1}

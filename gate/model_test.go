@@ -33,7 +33,7 @@ type model struct {
 	damage map[gate.Name]gate.Ending
 	// downgraded are the tokens of holds that were writers while their name had damage.
 	downgraded map[uint64]bool
-	// lateCycles has isCycle as it was when the deferred request with that number was refused as a deadlock.
+	// lateCycles has isCycle as it was when the waiting request with that number was refused as a deadlock.
 	lateCycles map[uint64]func([]string) bool
 
 	// Of the command being applied:

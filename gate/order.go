@@ -341,13 +341,25 @@ func (t *Table) nextAhead(turn uint64) Place {
 
 // lineUpAgain gives a waiting request another place after its run has got one more hold:
 // others may wait for that, and the request may now ask for more. If the hold has closed a
-// cycle, the request stays where it is, and the cycle ends with the first wait that is over.
+// cycle, no place is right, and it refuses the request. Left where it is, the request would
+// hide later cycles from the search, even after this one has ended.
 func (t *Table) lineUpAgain(old *Request) {
 	r := *old
 	t.dropRequest(old)
-	if p, undecided := t.placingOf(t.claimOf(&r), t.budget.searchFor(&r)); p.cycle == nil && !undecided {
+	p, undecided := t.placingOf(t.claimOf(&r), t.budget.searchFor(&r))
+	if p.cycle != nil && t.has(lateCyclesAreRefused) {
+		t.putRequest(old)
+		t.refuseForCycle(old, &p)
+		return
+	}
+	if p.cycle == nil && !undecided {
 		t.lineUp(&r, p)
 	}
 	t.putRequest(&r)
 	t.woken.requests = append(t.woken.requests, r.Number)
+}
+
+func (t *Table) refuseForCycle(waiting *Request, p *placing) {
+	cycle, hidden := p.cycleRuns()
+	t.refuseWaiting(waiting, Result{Code: Deadlock, Run: waiting.Run, Cycle: cycle, Hidden: hidden})
 }

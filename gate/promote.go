@@ -41,7 +41,7 @@ func (t *Table) putFirst(r *Request) (refusal Result, ok bool) {
 	r.Place = Place{Turn: turn}
 	p, undecided := t.placingOf(t.claimOf(r), t.budget.searchFor(r))
 	switch {
-	case p.cycle != nil: // its run has closed the cycle by taking something else
+	case p.cycle != nil: // the cycle has formed while it waited
 		return Result{Code: Deadlock, Run: r.Run, Hidden: true}, false
 	case undecided:
 		return t.tooCostly(r), false
