@@ -219,18 +219,21 @@ func (w *world) nextDrainMove() (m move, exists bool) {
 	return move{}, false
 }
 
+const nestedSinceNote = " (an outer run has become nested since)"
+
 func (w *world) deadlockFinding(liftedFromWaiter bool) string {
 	note := cmp.Or(w.askedAgainNote(), w.unawaitedNote())
 	if note == "" && slices.ContainsFunc(w.jobs, func(j job) bool { return j.around != 0 }) {
 		note = " (nested" + textIf(liftedFromWaiter, ", after a waiting run's hold was lifted") + ")"
 	}
 	if w.couldFinishWithoutQueue() {
-		if usage := w.runUsage(); note == " (nested)" && usage.taken != usage.active|usage.holding {
+		isNested := note == " (nested)" || note == nestedSinceNote
+		if usage := w.runUsage(); isNested && usage.taken != usage.active|usage.holding {
 			note = " (nested, after an outer run has finished)"
 		}
 		return "progress: the queue alone makes a deadlock" + note
 	}
-	return "progress: a cycle of holds is not refused" + note
+	return "progress: a cycle of holds is not refused" + cmp.Or(w.unawaitedNote(), note)
 }
 
 // unawaitedNote names the cases in which an outer run waits for a request, and rule 28 does not count that.
@@ -245,11 +248,15 @@ func (w *world) unawaitedNote() string {
 		}
 		isNestedSince := func(outer job) bool { return j.around.contains(outer.run) && outer.around&^j.around != 0 }
 		if slices.ContainsFunc(w.jobs, isNestedSince) {
-			return " (an outer run has become nested since)"
+			return nestedSinceNote
 		}
 		meetsOuterRun := func(want gate.Want) bool { return w.holdersInTheWay(&j, want)&j.around != 0 }
 		if slices.ContainsFunc(j.wants(), meetsOuterRun) && !w.waitsForOuterRun(&j) {
 			return " (an outer run holds a part of the pool or a slot)"
+		}
+		worksInside := func(other job) bool { return other.run == j.run && other.isHolding() && other.around != 0 }
+		if w.waitsForOuterRun(&j) && slices.ContainsFunc(w.jobs, worksInside) {
+			return " (a nested run that holds something waits for its outer run)"
 		}
 	}
 	return ""
