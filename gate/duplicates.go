@@ -229,7 +229,7 @@ func (t *Table) decideDuplicate(cmd *Command, op *Acquire, r *Request) (result R
 	waits := op.Wait > 0 && (!cmd.Session.IsZero() || op.TTL > 0)
 	own := t.deferredOf(r.Owner(), from, op.TTL > 0)
 	switch repeated := t.repeatedBy(r, own); {
-	case repeated != nil && waits:
+	case repeated != nil && waits && (!t.onlyReenters(r) || t.isDuplicate(from, r)): // a re-entry never waits (rule 3)
 		return t.rejoin(cmd, op, repeated), true
 	case !t.isDuplicate(from, r), t.onlyExtends(r):
 		return Result{}, false

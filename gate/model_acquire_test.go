@@ -18,7 +18,7 @@ func (m *model) acquire(session gate.SessionID, seq uint64, a *gate.Acquire) gat
 		return result
 	}
 	for _, own := range m.ownDeferred(a) {
-		if a.Wait > 0 && isCopy(request, own) && a.Resume == 0 {
+		if a.Wait > 0 && isCopy(request, own) && a.Resume == 0 && (isDuplicate || !m.reenters(request, a)) {
 			return m.join(own, session, seq, a)
 		}
 	}
