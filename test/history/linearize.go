@@ -145,9 +145,13 @@ func shortest(ops []Op, sessions map[string]*lease) []Op {
 	return byEnd[max(0, low-shown):low]
 }
 
-// prefix returns the history with only the first n answers.
+// prefix returns the history with only the first n answers. It leaves out what was sent after the last of those, which
+// can explain none of them.
 func prefix(byEnd []Op, n int) []Op {
-	known := slices.Clone(byEnd)
+	if n == 0 {
+		return nil
+	}
+	known := slices.DeleteFunc(slices.Clone(byEnd), func(op Op) bool { return op.Start > byEnd[n-1].End })
 	for i := n; i < len(known); i++ {
 		op := &known[i]
 		op.Outcome, op.End = Unknown, Never
