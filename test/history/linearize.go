@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/anishathalye/porcupine"
 )
@@ -40,87 +39,29 @@ func Linearize(ops []Op, budget int) (wrong []Violation, used int) {
 }
 
 // explain looks for an order. It first assumes that unanswered acquires whose hold no answer shows were not applied,
-// and then that just one was. That leaves far fewer orders to try.
+// and then that just one was. It also applies the others only where their tokens fit. That leaves far fewer orders to try.
 func (s *search) explain(ops []Op) porcupine.CheckResult {
-	seen := make(map[string]bool)
+	shown := evidenceIn(ops)
+	var likely, unlikely []Op
 	for _, op := range ops {
-		for _, h := range op.Holders {
-			seen[h.Run] = true
-		}
-		if op.Kind == Release && op.Outcome == OK {
-			seen[op.Run] = true
-		}
-	}
-	blocks := unexplainedBlocks(ops)
-	var shown, suspects, unlikely []Op
-	for _, op := range ops {
-		isSoonAfter := func(at int64) bool { return at > op.Start && at-op.Start < int64(time.Minute) }
-		switch {
-		case op.Kind != Acquire || op.Outcome != Unknown || seen[op.Run]:
-			shown = append(shown, op)
-		case op.Delay+op.MinHold > 0 && slices.ContainsFunc(blocks, isSoonAfter):
-			suspects = append(suspects, op)
-		default:
+		if op.Kind == Acquire && op.Outcome == Unknown && !shown.mayShow(&op) {
 			unlikely = append(unlikely, op)
+		} else {
+			likely = append(likely, op)
 		}
 	}
-	if s.isExplainedByOne(shown, suspects, blocks) {
-		return porcupine.Ok
-	}
-	likely := slices.Concat(shown, suspects)
-	if result := s.check(likely); result != porcupine.Illegal || len(unlikely) == 0 {
+	if result := s.check(likely, shown); result != porcupine.Illegal {
 		return result
 	}
 	for _, op := range unlikely {
 		if s.used > s.budget/2 {
 			break // only the last search can rule out an order
 		}
-		if s.check(append(likely, op)) == porcupine.Ok {
+		if s.check(append(likely, op), shown) == porcupine.Ok {
 			return porcupine.Ok
 		}
 	}
-	return s.check(ops)
-}
-
-// isExplainedByOne reports whether ops have an order together with one of the suspects, each of which may have left a
-// blocked name. It begins with those that were sent last before such a name was seen, and spends a part of the budget.
-func (s *search) isExplainedByOne(ops, suspects []Op, blocks []int64) bool {
-	const guesses, shares = 10, 30
-	lead := func(op Op) int64 {
-		shortest := int64(Never)
-		for _, at := range blocks {
-			if at > op.Start {
-				shortest = min(shortest, at-op.Start)
-			}
-		}
-		return shortest
-	}
-	byLead := slices.SortedFunc(slices.Values(suspects), func(a, b Op) int { return cmp.Compare(lead(a), lead(b)) })
-	for _, op := range byLead[:min(len(byLead), guesses)] {
-		guess := &search{sessions: s.sessions, budget: s.budget / shares}
-		result := guess.check(append(slices.Clip(ops), op))
-		if s.used += guess.used; result == porcupine.Ok {
-			return true
-		}
-	}
-	return false
-}
-
-// unexplainedBlocks returns when answers showed a blocked name whose token no grant has. Such a holder has no run, so
-// it may be all that shows of an unanswered acquire.
-func unexplainedBlocks(ops []Op) (times []int64) {
-	isGranted := make(map[uint64]bool)
-	for _, op := range ops {
-		for _, w := range op.Wants {
-			isGranted[w.Token] = true
-		}
-	}
-	for _, op := range ops {
-		if slices.ContainsFunc(op.Holders, func(h Holder) bool { return h.Run == "" && !isGranted[h.Token] }) {
-			times = append(times, op.End)
-		}
-	}
-	return times
+	return s.check(ops, nil)
 }
 
 // shortest returns the last operations of the shortest prefix of the history that has no order.
@@ -199,7 +140,8 @@ func steps(ops []Op, sessions map[string]*lease) []porcupine.Operation {
 		if l := sessions[op.Session]; l != nil && op.Kind == Acquire {
 			used[op.Session] = used[op.Session] || l.run == "" || !given[l.run]
 		}
-		mayLeaveClosed := op.Delay > 0 && !given[op.Run] || op.MinHold > 0 && op.mayBeApplied()
+		// A step that never applies stays pending, and costs a try at each later one.
+		mayLeaveClosed := op.mayBeApplied() && (op.Delay > 0 && !given[op.Run] || op.MinHold > 0)
 		for _, w := range op.Wants {
 			if op.Kind != Acquire || !mayLeaveClosed && (!op.isInSession() || !broken[holdKey{op.Run, w.Name}]) {
 				continue

@@ -18,11 +18,12 @@ type visit struct {
 	hasObserved bool
 }
 
-// check returns whether ops have an order, or porcupine.Unknown if the budget does not suffice.
-func (s *search) check(ops []Op) porcupine.CheckResult {
+// check returns whether ops have an order, or porcupine.Unknown if the budget does not suffice. With shown,
+// it tries only the orders that agree with that.
+func (s *search) check(ops []Op, shown *evidence) porcupine.CheckResult {
 	model := porcupine.Model{
 		Init:  func() any { return &visit{table: &table{}} },
-		Step:  func(state, input, _ any) (bool, any) { return s.step(state.(*visit), input) },
+		Step:  func(state, input, _ any) (bool, any) { return s.step(state.(*visit), input, shown) },
 		Equal: func(a, b any) bool { return a.(*visit).table.equal(b.(*visit).table) },
 		Hash:  func(state any) uint64 { return state.(*visit).table.hash() },
 	}
@@ -37,7 +38,7 @@ func (s *search) check(ops []Op) porcupine.CheckResult {
 
 // step applies input to the table. It also refuses steps to shorten the search, which can never make a
 // wrong history pass.
-func (s *search) step(from *visit, input any) (bool, *visit) {
+func (s *search) step(from *visit, input any, shown *evidence) (bool, *visit) {
 	// If any order continues from here, so does one that begins with the operation that changes
 	// nothing. Without this, Porcupine tries each subset of the reads that overlap during a stall.
 	if from.hasObserved {
@@ -48,11 +49,16 @@ func (s *search) step(from *visit, input any) (bool, *visit) {
 		return false, nil
 	}
 	s.used++
+	op, isOp := input.(*Op)
+	isGuessed := shown != nil && isOp && op.Kind == Acquire && op.Outcome == Unknown && !from.table.finished
+	if isGuessed && shown.isOutOfPlace(op, from.table.highestToken) {
+		return false, nil
+	}
 	ok, next := from.table.apply(input)
 	if !ok {
 		return false, nil
 	}
-	if op, isOp := input.(*Op); isOp {
+	if isOp {
 		from.hasObserved = op.Kind == Read || op.Outcome == Occupied || op.Outcome == NotHeld
 	}
 	return true, &visit{table: next}

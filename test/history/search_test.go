@@ -113,3 +113,25 @@ func TestARefusalNeedsEnoughUnansweredAcquiresToReachTheLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestRefusedAcquiresWithADelayDoNotSlowTheSearch(t *testing.T) {
+	s := new(script).session(Open, "s").acquire(a, "x", 1)
+	for i := range 200 {
+		s.acquire(a, fmt.Sprint("y", i), 0, in("s"), delayed, by()).pause(second)
+	}
+	if wrong, _ := Linearize(s.ops, testBudget); len(wrong) > 0 {
+		t.Error(wrong)
+	}
+}
+
+func TestSeveralBlockedNamesAreExplainedByTheirTokens(t *testing.T) {
+	s := new(script).session(Open, "s").session(Open, "t").acquire("r:top/b", "first", 1)
+	for i := range 40 {
+		s.acquire("r:top/a", fmt.Sprint("x", i), 0, shared, delayed, unknown)
+	}
+	s.acquire("r:top/c", "y", 0, in("s"), delayed, unknown).acquire("r:top/d", "z", 0, in("t"), delayed, unknown)
+	s.pause(3*second).read("r:top/c", Holder{Token: 2}).read("r:top/d", Holder{Token: 3}).read("r:top/a")
+	if wrong, _ := Linearize(s.ops, testBudget); len(wrong) > 0 {
+		t.Error(wrong)
+	}
+}
