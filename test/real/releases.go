@@ -62,7 +62,8 @@ func (r Release) Built(tb testing.TB) (tree string, programs Binaries) {
 	if out, err := build.CombinedOutput(); err != nil {
 		tb.Fatalf("go build: %v\n%s", err, out)
 	}
-	if err := errors.Join(os.Chmod(unfinished, 0o755), os.Rename(unfinished, tree)); err != nil {
+	err = errors.Join(os.Chmod(unfinished, 0o755), os.Rename(unfinished, tree))
+	if err != nil && !errors.Is(err, os.ErrExist) { // another suite may have built the same release meanwhile
 		tb.Fatal(err)
 	}
 	return tree, programs
