@@ -19,8 +19,8 @@ final class TextFile {
             if (raw.length > MAX_BYTES) {
                 throw new IOException(path + " is too large: at most " + MAX_BYTES + " bytes are allowed");
             }
-            String text = decode(raw).replaceAll("\r\n?", "\n");
-            return text.replaceAll("(?m)^\uFEFF+", ""); // in a bundle of CAs, each part may begin with a mark
+            String text = decode(raw).replace("\r\n", "\n").replace('\r', '\n');
+            return text.replace("\uFEFF", ""); // in a bundle of CAs, each part may begin with a mark
         } catch (CharacterCodingException e) {
             throw new IOException(path + ": the text is not valid; save the file as UTF-8", e);
         }
