@@ -233,7 +233,7 @@ mutants: ## check that tests catch deliberate faults in the files changed since 
 	$(WANT_TOOLS)
 	$(GO) run ./test/mutants $(if $(SINCE),-since '$(SINCE)') $(if $(JOBS),-jobs $(JOBS)) $(MUTANTS)
 
-search: ## try every short sequence of moves on the lock table (5 CPU minutes)
+search: ## try every short sequence of moves on the lock table (10 CPU minutes)
 	$(TEST) -v -run TestSearch ./gate -search.full
 
 fuzz: ## run every fuzz test for FUZZTIME (30s)
