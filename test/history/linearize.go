@@ -39,7 +39,8 @@ func Linearize(ops []Op, budget int) (wrong []Violation, used int) {
 }
 
 // explain looks for an order. It first assumes that unanswered acquires whose hold no answer shows were not applied,
-// and then that just one was. It also applies the others only where their tokens fit. That leaves far fewer orders to try.
+// and then that just one was. It also applies the others only where their tokens fit. That leaves far fewer
+// orders to try.
 func (s *search) explain(ops []Op) porcupine.CheckResult {
 	shown := evidenceIn(ops)
 	var likely, unlikely []Op

@@ -75,7 +75,8 @@ func (r *request) newMember() string {
 
 func (h *memberHandler) sendInvitation(x *exchange, id string) *api.Problem {
 	command, until := h.Membership.Invite(id)
-	h.Logger.Info("member invited", "id", id, "until", until.UTC().Format(time.RFC3339), "by", problem.UserName(x.who.User))
+	h.Logger.Info("member invited", "id", id, "until", until.UTC().Format(time.RFC3339),
+		"by", problem.UserName(x.who.User))
 	return x.ok(api.Invitation{Name: memberid.Name(id), ID: id, Command: command, ExpiresAt: until.UTC()})
 }
 

@@ -95,7 +95,8 @@ func (x *execution) release(ctx context.Context, f *failure) bool {
 		x.status.Kept = true
 		kept := advice.Kept(ctx, x.cluster, x.RunID, names)
 		x.Out.Say("%s, so %s is kept for %v%s", f.text, render.Name(strings.Join(names, ", ")),
-			max(x.KeepOnFailure, kept.Lasts), cmp.Or(kept.Steps, ". See: "+render.Command("why "+x.Kind.Flag(), names[0])))
+			max(x.KeepOnFailure, kept.Lasts),
+			cmp.Or(kept.Steps, ". See: "+render.Command("why "+x.Kind.Flag(), names[0])))
 	case f == nil:
 		x.status.released()
 		for _, note := range notes {
