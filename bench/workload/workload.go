@@ -10,6 +10,7 @@ import (
 
 	"lockd/bench/report"
 	"lockd/bench/system"
+	"lockd/client"
 )
 
 // ErrBroken is returned if the service broke a promise of a lock.
@@ -87,8 +88,6 @@ type Config struct {
 	Through Through
 	// Python is the interpreter of J2 and J4, and PythonPath the directory that contains lockd's package.
 	Python, PythonPath string
-	// Deprecated: no workload reads Modules.
-	Modules []string
 }
 
 // Through selects nodes.
@@ -106,7 +105,7 @@ func DefaultConfig() Config {
 		Clients: []int{1, 16, 64, 256}, InFlight: []int{64, 1024}, Waiters: []int{16}, WarmUp: 500 * time.Millisecond, Duration: 3 * time.Second,
 		Held: 100_000, Large: 999_000, Expiries: 8, TTL: 2 * time.Second, Kills: 5, KillClients: 16,
 		Sessions: 10_000, SessionTTL: 30 * time.Second, Renew: 10 * time.Second,
-		Fleet: 1000, FleetTTL: 15 * time.Second,
+		Fleet: 1000, FleetTTL: client.DefaultTTL,
 		Through: AllNodes,
 	}
 }
