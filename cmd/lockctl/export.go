@@ -114,17 +114,19 @@ func (a *app) renewalCommands(c *cli.Context, session string) (string, error) {
 	return fmt.Sprintf(commands, lockenv.Shell, lockenv.Renewer, render.ShellQuote(program)), nil
 }
 
-// checkNotInherited refuses a plain release of a lock that the caller has only inherited. It is probably the clean-up
+// checkNotInherited refuses the release of a lock that the caller has only inherited. It is probably the clean-up
 // of a child script, and the exporting shell would work on without the lock.
 func (a *app) checkNotInherited(r *request, run string, gives []api.LockGive) error {
-	isExplicit := outcomeFlag(r.Context) != "" || r.IsSet("token") || r.IsSet("session")
-	if isExplicit || run != a.env.Get(lockenv.Run) || !a.isExportedByAnotherShell() {
+	if r.IsSet("token") || r.IsSet("session") || run != a.env.Get(lockenv.Run) || !a.isExportedByAnotherShell() {
+		return nil
+	}
+	if isPlain := len(r.args) == 0 && outcomeFlag(r.Context) == ""; !isPlain && a.isCalledBySubshell() {
 		return nil
 	}
 	exported := strings.Split(a.env.Get(lockenv.Ref), "\n")
 	for _, give := range gives {
 		if slices.Contains(exported, locks.Clean(give.Ref)) {
-			return exit.Usagef("%s: a shell around this script has exported %s, and releases it when it exits. "+
+			return exit.Usagef("%s: a shell around this one has exported %s, and releases it when it exits. "+
 				`To release it here, add --session "$%s"`, r.Command.HelpName, render.Name(give.Ref), lockenv.Session)
 		}
 	}
@@ -140,6 +142,14 @@ func (a *app) isExportedByAnotherShell() bool {
 	}
 	shell, err := os.FindProcess(pid)
 	return err == nil && !run.HasEnded(shell)
+}
+
+// isCalledBySubshell reports whether lockctl's parent is a fork of the exporting shell, as in a pipeline. Linux shows
+// the environment with which a program has started, and only a program that started after the export has its variables.
+func (a *app) isCalledBySubshell() bool {
+	initial, err := os.ReadFile(fmt.Sprintf("/proc/%d/environ", os.Getppid()))
+	return err == nil && len(initial) > 0 &&
+		lockenv.Env(strings.Split(string(initial), "\x00")).Get(lockenv.Shell) != a.env.Get(lockenv.Shell)
 }
 
 // startRenewer prints the pid of a new renewer, once that has renewed the lease.
