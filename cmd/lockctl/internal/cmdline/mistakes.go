@@ -118,11 +118,15 @@ func swallowedFlag(command *cli.Command, args []string) *mistake {
 		}
 		flag, value := args[i], args[i+1]
 		name, _, _ := strings.Cut(strings.TrimLeft(value, "-"), "=")
-		if strings.HasPrefix(value, "-") && findFlag(command.Flags, name) != nil {
-			return &mistake{
-				why:       fmt.Sprintf("%s has no value, because %s is a flag", flag, render.Pasteable(value)),
-				otherwise: "write " + flag + "=" + render.ShellQuote(value),
-			}
+		m := &mistake{otherwise: "write " + flag + "=" + render.ShellQuote(value)}
+		switch {
+		case value == "--":
+			m.why = flag + " has no value, because -- ends the flags"
+			return m
+		case strings.HasPrefix(value, "-") && findFlag(command.Flags, name) != nil,
+			splitShort(command.Flags, value) != nil:
+			m.why = fmt.Sprintf("%s has no value, because %s is a flag", flag, render.Pasteable(value))
+			return m
 		}
 		i++
 	}
