@@ -119,13 +119,26 @@ func RefusalText(err error) string {
 		text = outdatedBuild(p)
 	case p.BuildNumber != 0 && p.BuildNumber == p.SupersededByBuild:
 		text += ownBuildHint
-	case len(p.Cycle) > 0:
-		text = "waiting would close a cycle: " + strings.Join(p.Cycle, " -> ")
+	case p.Code == api.CodeDeadlock:
+		text = cycleText(p)
 	}
 	if step, found := nextSteps[p.Code]; found {
 		text += "\n" + step
 	}
 	return string(p.Code) + ": " + text
+}
+
+func cycleText(p *api.Problem) string {
+	if len(p.Cycle) == 0 {
+		return p.Detail
+	}
+	return "waiting would close a cycle: " + strings.Join(p.Cycle, " -> ")
+}
+
+// DeadlockOfJob says why "lockctl run" may not wait for names. Unlike a script, a job cannot release a lock early.
+func DeadlockOfJob(p *api.Problem, names string) string {
+	return fmt.Sprintf("%s: %s\nA holder of %s waits for this job, perhaps through other jobs. Take locks in the same "+
+		"order everywhere, or name them all in one \"lockctl run\"", p.Code, cycleText(p), names)
 }
 
 const releaseStep = "`lockctl runs show RUN` lists what a run holds and waits for. If it can do without a name: " +

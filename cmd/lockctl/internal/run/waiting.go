@@ -45,6 +45,8 @@ func (x *execution) acquire(ctx context.Context) (*client.Guard, error) {
 		return nil, x.notGranted(ctx, &refused.Problem, text)
 	case errors.Is(err, client.ErrInvalidRequest) && ok:
 		return nil, exit.Usagef("%s", advice.RefusalText(err))
+	case errors.Is(err, client.ErrDeadlock) && ok:
+		return nil, exit.With(exit.Failed, errors.New(advice.DeadlockOfJob(&refused.Problem, x.wanted())))
 	case ok && exit.Code(ctx, err) == exit.Refused: // 1 could be CMD's exit code
 		if !errors.Is(err, client.ErrSessionNotFound) { // its advice is for scripts that open their own session
 			err = errors.New(advice.RefusalText(err))
@@ -96,10 +98,12 @@ func (x *execution) sayWaiting(format string, args ...any) {
 	}
 }
 
+func (x *execution) wanted() string { return render.Name(render.Wanted(x.Names, x.AnyOf, ", ")) }
+
 // notice says why the lock is not granted yet. The situation is the same as long as
 // only time has passed.
 func (x *execution) notice(ctx context.Context) (text, situation string) {
-	names := render.Name(render.Wanted(x.Names, x.AnyOf, ", "))
+	names := x.wanted()
 	own, err := x.cluster.RunGet(ctx, x.RunID, client.Most(render.MaxShown))
 	if err != nil {
 		return fmt.Sprintf("waiting for %s: %s does not answer at the moment", names, x.peer()), "no answer"
