@@ -2,7 +2,7 @@
 name: lockd
 
 x-node: &node
-  image: lockd:0.10.0-dev
+  image: lockd:0.10.0
   restart: unless-stopped
   stop_grace_period: 20s
   cap_drop: [ALL]

@@ -20,7 +20,7 @@ import (
 const recipe = `follow "A change of behaviour" in CONTRIBUTING.md`
 
 // releasedLevel is the highest level of the last release.
-const releasedLevel = 5
+const releasedLevel = 6
 
 // Each level must do for ever what it did when it was released, whichever build applies it.
 func TestEachLevelBehavesAsItsGoldenFileSays(t *testing.T) {
