@@ -38,6 +38,7 @@ var samples = []sample{
 	{"0.7.0", 5, 58},
 	{"0.8.0", 5, 58},
 	{"0.9.0", 5, 58},
+	{"0.10.0", 6, 70},
 }
 
 // forEachSample runs test with a cluster of one that is not started, and the folder of an unpacked sample.

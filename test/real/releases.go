@@ -26,6 +26,7 @@ var Releases = []Release{
 	{"0.7.0", "08249b6b8e9289443ee097071cee81e5b61595d3", 5},
 	{"0.8.0", "2837d44c9b26bb2ab86687c04cbc962d95e608f2", 5},
 	{"0.9.0", "5c483fd8be8a1a34c430d08edd565fac05f1ae9d", 5},
+	{"0.10.0", "b658c699eed96bf84ab6c3a090bf75f2e777cd26", 6},
 }
 
 // Source returns a temporary directory with the release's files. It skips the test if git lacks the commit.
