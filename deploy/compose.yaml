@@ -2,7 +2,7 @@
 name: lockd
 
 x-node: &node
-  image: lockd:0.10.0
+  image: lockd:0.11.0-dev
   restart: unless-stopped
   stop_grace_period: 20s
   cap_drop: [ALL]

@@ -57,7 +57,7 @@ spec:
                 matchLabels: {app: lockd}
       containers:
         - name: lockd
-          image: lockd:0.10.0
+          image: lockd:0.11.0-dev
           args:
             - --name=$(POD)
             - --advertise=https://$(POD).lockd.$(NAMESPACE).svc:7410

@@ -5,7 +5,7 @@
 
   <groupId>lockd</groupId>
   <artifactId>lockd</artifactId>
-  <version>0.10.0</version>
+  <version>0.11.0-dev</version>
   <description>The client for lockd, a replicated lock service</description>
   <licenses>
     <license>

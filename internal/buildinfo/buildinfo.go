@@ -8,7 +8,7 @@ import (
 
 // Version is the version of this source. It ends in "-dev" between releases. "make version" reads this
 // line, and version_test.go compares the files that repeat it.
-const Version = "0.10.0"
+const Version = "0.11.0-dev"
 
 // Describe returns number with the commit that Go has recorded in the program, and the date of
 // that commit: "0.1.0 (commit 1a2b3c4d5e6f, 2026-12-24)". A build outside a clone has only number.

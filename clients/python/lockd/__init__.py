@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from ._errors import Error, Invalid, LockLost, Refused, Unavailable
 from ._refusal import Freeze
 
-__version__ = "0.10.0"
+__version__ = "0.11.0.dev0"
 
 __all__ = [
     "AsyncClient", "AsyncLock", "Client", "Error", "Freeze", "Holder", "Invalid", "Lock", "LockLost", "Refused",
