@@ -18,6 +18,9 @@ import (
 // The releases of levels 1 and 4.
 var level1, level4 = real.Releases[0], real.Releases[3]
 
+// lastWithOldLevels is 0.9.0. The leaders of later releases raise a cluster to level 5.
+var lastWithOldLevels = real.Releases[9]
+
 func (u *upgraded) post(n *real.Node, path, body string) (status int, response string) {
 	u.t.Helper()
 	answer := httpcall.Client{HTTP: u.HTTP}.Do(u.t.Context(), http.MethodPost, n.URL+path, body)
@@ -118,9 +121,9 @@ func (u *upgraded) expectNoNewMember(level uint32) {
 }
 
 // The operator of such a cluster has installed each release, and never run "lockctl upgrade finish".
-func TestOperationsUpgradeTheLastReleaseAtAnOldLevelUnderLoad(t *testing.T) {
+func TestOperationsUpgradeAClusterAtAnOldLevelUnderLoad(t *testing.T) {
 	inMemoryAndParallel(t)
-	_, last := real.Releases[len(real.Releases)-1].Built(t)
+	_, last := lastWithOldLevels.Built(t)
 	for _, r := range []real.Release{level1, level4} {
 		t.Run(r.Version, func(t *testing.T) {
 			t.Parallel()
