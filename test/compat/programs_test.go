@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -151,8 +152,15 @@ func serverSettings(t *testing.T, binaries real.Binaries) (names []string) {
 		// A subcommand gets no valid file, so it cannot act. One variable stands for the others.
 		reads(command, "LOCKD_SNAPSHOT_ENTRIES", "snapshot-entries", args...)
 	}
+	// lockd refuses an empty data directory before it opens these files, unless the node is a throw-away one.
+	throwAway := slices.Concat([]string{"--dev", own[0]}, own[2:])
+	reads("lockd", "LOCKD_AUDIT_LOG", "audit-log", throwAway...)
+	reads("lockd", "LOCKD_CLUSTER_KEY", "cluster-key", throwAway...)
+	reads("lockd", "LOCKD_SOCKET", "socket", throwAway...)
 	reads("lockd", "LOCKD_CONFIG", "config", own...)
-	if matters(t, nil, "LOCKD_JOIN_TOKEN", lockd, "join", "--config="+valid, fmt.Sprint("127.0.0.1:", port+1)) {
+	// The relative paths in the valid file would cause warnings, which differ in each run.
+	join := slices.Concat([]string{lockd, "join", "--config=" + os.DevNull}, own, []string{fmt.Sprint("127.0.0.1:", port+1)})
+	if matters(t, nil, "LOCKD_JOIN_TOKEN", join...) {
 		names = append(names, "variable lockd join reads LOCKD_JOIN_TOKEN")
 	}
 	return names
@@ -161,6 +169,9 @@ func serverSettings(t *testing.T, binaries real.Binaries) (names []string) {
 // matters reports whether an invalid value of variable changes what a command prints.
 func matters(t *testing.T, env []string, variable string, command ...string) bool {
 	usual, _ := run(t, env, command...)
+	if again, _ := run(t, env, command...); again != usual {
+		t.Errorf("%q cannot show whether %s matters, because its output varies:\n%s\n%s", command, variable, usual, again)
+	}
 	changed, _ := run(t, append(slices.Clip(env), variable+"="+invalid), command...)
 	return changed != usual
 }
