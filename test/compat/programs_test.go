@@ -159,8 +159,8 @@ func serverSettings(t *testing.T, binaries real.Binaries) (names []string) {
 	reads("lockd", "LOCKD_SOCKET", "socket", throwAway...)
 	reads("lockd", "LOCKD_CONFIG", "config", own...)
 	// The relative paths in the valid file would cause warnings, which differ in each run.
-	join := slices.Concat([]string{lockd, "join", "--config=" + os.DevNull}, own, []string{fmt.Sprint("127.0.0.1:", port+1)})
-	if matters(t, nil, "LOCKD_JOIN_TOKEN", join...) {
+	join := append([]string{lockd, "join", "--config=" + os.DevNull}, own...)
+	if matters(t, nil, "LOCKD_JOIN_TOKEN", append(join, fmt.Sprint("127.0.0.1:", port+1))...) {
 		names = append(names, "variable lockd join reads LOCKD_JOIN_TOKEN")
 	}
 	return names
@@ -170,7 +170,8 @@ func serverSettings(t *testing.T, binaries real.Binaries) (names []string) {
 func matters(t *testing.T, env []string, variable string, command ...string) bool {
 	usual, _ := run(t, env, command...)
 	if again, _ := run(t, env, command...); again != usual {
-		t.Errorf("%q cannot show whether %s matters, because its output varies:\n%s\n%s", command, variable, usual, again)
+		t.Errorf("%q cannot show whether %s matters, because its output varies:\n%s\n%s",
+			command, variable, usual, again)
 	}
 	changed, _ := run(t, append(slices.Clip(env), variable+"="+invalid), command...)
 	return changed != usual
