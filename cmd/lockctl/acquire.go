@@ -55,9 +55,7 @@ func acquireFlags() []acquireFlag {
 			Usage: "hold it as long as session `ID` lives (\"lockctl session open\")"}},
 		{inRun, &cli.DurationFlag{Name: "ttl", Value: joblease.RunTTL,
 			Usage: "free the lock `DURATION` after lockctl was last heard"}},
-		{inLock, &cli.DurationFlag{Name: "ttl", DefaultText: "2m with --export",
-			Usage: "open a session for it, which ends `DURATION` after the last keepalive"}},
-		{inKey, &cli.DurationFlag{Name: "ttl",
+		{inKey | inLock, &cli.DurationFlag{Name: "ttl",
 			Usage: "open a session for it, which ends `DURATION` after the last keepalive"}},
 		{inKey | inLock, &cli.BoolFlag{Name: "persistent",
 			Usage: "hold it until it is released or broken, even if your script crashes"}},
@@ -164,9 +162,6 @@ func ttlOf(c *cli.Context) api.Duration {
 	if isPersistent(c) && c.Duration("wait") > 0 {
 		return api.Duration(waitingTTL)
 	}
-	if isRenewed(c) && !c.IsSet("ttl") {
-		return api.Duration(exportTTL)
-	}
 	return api.Duration(c.Duration("ttl"))
 }
 
@@ -235,10 +230,7 @@ func checkThrough(c *cli.Context, refs []string) error {
 // sendAcquire sends ask, nested in the run that this process runs under.
 func (a *app) sendAcquire(ctx context.Context, r *request, ask api.LockAcquire, isNewRun bool,
 ) (got *api.LockAcquired, err error) {
-	ask.OuterRunID, err = a.env.OuterRun(ctx, r.cluster, ask.RunID)
-	if err != nil {
-		return nil, err
-	}
+	ask.OuterRunID = a.env.OuterRun(ask.RunID)
 	q := &acquisition{request: r, run: ask.RunID, session: ask.Session, isNewRun: isNewRun}
 	err = q.send(ctx, func(ctx context.Context) (granted []api.Name, err error) {
 		got, err = r.cluster.LockAcquire(ctx, ask)
@@ -263,10 +255,7 @@ func (a *app) sendAcquire(ctx context.Context, r *request, ask api.LockAcquire, 
 
 // sendKeyAcquire is sendAcquire for a key.
 func (a *app) sendKeyAcquire(ctx context.Context, r *request, ask api.KeyAcquire) (got *api.KeyAcquired, err error) {
-	ask.OuterRunID, err = a.env.OuterRun(ctx, r.cluster, ask.RunID)
-	if err != nil {
-		return nil, err
-	}
+	ask.OuterRunID = a.env.OuterRun(ask.RunID)
 	q := &acquisition{request: r, run: ask.RunID, session: ask.Session}
 	err = q.send(ctx, func(ctx context.Context) (granted []api.Name, err error) {
 		got, err = r.cluster.KeyAcquire(ctx, ask)

@@ -64,12 +64,9 @@ func (a *app) configFromFlags(c *cli.Context) (client.Config, error) {
 // namedCluster returns the cluster of the environment, with the flags in place of its fields. A command that names
 // a cluster with a flag inherits nothing from an outer lock.
 func (a *app) namedCluster(c *cli.Context) (named lockenv.Cluster, err error) {
-	switch {
-	case c.IsSet("addr") || c.IsSet("credentials") || c.IsSet("socket"):
+	if c.IsSet("addr") || c.IsSet("credentials") || c.IsSet("socket") {
 		named = a.env.OwnCluster()
-	case c.NArg() == 0 && slices.Contains(exportReaders, c.Command.HelpName):
-		named, err = a.env.ClusterOfExport()
-	default:
+	} else {
 		named, err = a.env.Cluster()
 	}
 	if c.IsSet("addr") {
@@ -82,9 +79,6 @@ func (a *app) namedCluster(c *cli.Context) (named lockenv.Cluster, err error) {
 	}
 	return named, err
 }
-
-// exportReaders are the commands that act on the exported lock if they get no arguments.
-var exportReaders = []string{"lockctl lock release", "lockctl keepalive"}
 
 // clusterToInherit returns the cluster that the commands under a lock must use.
 func (a *app) clusterToInherit(c *cli.Context) (lockenv.Cluster, error) {

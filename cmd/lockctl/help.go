@@ -57,7 +57,6 @@ func (a *app) sections(args []string) []cmdline.Section {
 				a.getCommand(locks.Reference), a.pageCommand(locks.Reference)),
 			cmdline.Group("session", "sessions",
 				a.sessionOpen(), a.sessionKeepalive(), a.sessionClose(), a.sessionList()),
-			a.keepaliveCommand(),
 			cmdline.Group("runs", "what a run holds and waits for", a.runsShow(), a.runsRelease()),
 		}},
 		{Title: "Operate the cluster", Commands: []*cli.Command{

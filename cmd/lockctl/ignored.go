@@ -27,7 +27,6 @@ var allIgnoredFlags = []ignoredFlags{
 	{commands: "fence,snapshot inspect,audit verify,completion,man", flags: connectionFlags + " timeout",
 		because: "this command does not contact a cluster"},
 	{commands: "run,ssh,fence,ca,completion,man", flags: "output", because: "this command has only one format"},
-	{commands: "lock acquire", with: "export", flags: "output", because: "--export prints commands for a shell"},
 	{commands: "member invite,member replace,member remove,ca", flags: "token-file", because: socketNeedsNoToken},
 	{commands: "user refresh", flags: "credentials token-file", because: "this command uses the token in FILE"},
 	{commands: "fence", with: "reset", flags: "wait-all signal kill-after kill-mode", because: "--reset runs nothing"},

@@ -95,14 +95,6 @@ func sessionFlag() cli.Flag {
 	return &cli.StringFlag{Name: "session", Usage: "`ID` of the session, if the acquire has named one"}
 }
 
-// sessionOf returns --session, or else the session that --export has set for run, or "".
-func (a *app) sessionOf(c *cli.Context, run string) string {
-	if c.String("session") == "" && run == a.env.Get(lockenv.Run) {
-		return a.env.Get(lockenv.Session)
-	}
-	return c.String("session")
-}
-
 func tokenFlag() cli.Flag {
 	return &cli.Uint64Flag{Name: "token", Usage: "change it only if its token is still `N`"}
 }

@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -16,7 +14,6 @@ import (
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
-	"lockd/cmd/lockctl/internal/lockenv"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
@@ -24,22 +21,14 @@ import (
 func (a *app) lockAcquire() *cli.Command {
 	return &cli.Command{
 		Name: "acquire", Usage: "lock references, all of them or none", ArgsUsage: "REF...",
-		Description: `Name the lifetime of the locks with --export, --ttl, --session or --persistent.
-
-With --export lockctl prints commands for a shell to evaluate. They renew the lease while that
-shell lives, and release the locks when it exits or is killed. With --session or --persistent,
-they do neither. They set LOCKD_REF, LOCKD_RUN_ID, LOCKD_SESSION and LOCKD_FENCE (the token),
-which "lockctl lock release" reads, and LOCKD_SLOT and LOCKD_LABEL_* as for "lockctl run".
-Without --run-id the shell becomes a run of its own. If the lock is not granted, the
-evaluated command fails with lockctl's exit code.
+		Description: `Name the lifetime of the locks with --ttl, --session or --persistent. Nothing renews them, and
+nothing stops your script if they are lost. To lock a script, use "lockctl run".
 
 With --any N lockctl locks N of the references, and prints only those.
 
-  eval "$(lockctl lock acquire prod/db --wait 1h --export)" || exit
   lockctl lock acquire prod/db prod/api --run-id "$BUILD_ID" --ttl 1h
   lockctl lock acquire prod --tree --run-id disks --persistent --reason "moving disks"`,
-		Flags: flagsOf(inLock, "",
-			&cli.BoolFlag{Name: "export", Usage: "print commands that make a shell remember the locks"}),
+		Flags:        flagsOf(inLock, ""),
 		BashComplete: a.complete(completeNames(locks.Reference)),
 		Action:       a.request(1, api.MaxRefs, a.acquireLocks),
 	}
@@ -50,36 +39,20 @@ func (a *app) acquireLocks(ctx context.Context, r *request) error {
 	if err := checkAcquire(r.Context, r.args); err != nil {
 		return fmt.Errorf("%s: %w", r.Command.HelpName, err)
 	}
-	if ask.RunID == "" && !r.Bool("export") {
+	if ask.RunID == "" {
 		return needsRun(r.Context)
 	}
-	if ask.RunID == "" {
-		ask.RunID = newRun()
-	}
-	var cluster string
-	var err error
-	if r.Bool("export") {
-		if cluster, err = a.prepareExport(r.Context); err != nil {
-			return err
-		}
-	}
 	defer a.hintKinds(ctx, r, locks.Reference)()
+	var err error
 	if ask.Refs, err = a.avoidOuterLocks(ctx, r, ask.RunID, locks.Reference); err != nil {
 		return err
 	}
 	ask = ask.Selecting(ask.Where)
-	report := func(error) {}
-	if isRenewed(r.Context) && r.IsSet("run-id") {
-		if report, err = a.giveOwnSession(ctx, r, &ask); err != nil {
-			return err
-		}
-	}
 	stopNotices := a.notifyAtTerminal(ctx, r, ask.RunID)
-	got, err := a.sendAcquire(ctx, r, ask, r.String("run-id") == "")
+	got, err := a.sendAcquire(ctx, r, ask, false)
 	stopNotices()
-	report(err)
 	if err != nil {
-		return advice.MayHoldReferences(err, ask, !r.IsSet("run-id"), "lock", "release")
+		return advice.MayHoldReferences(err, ask, false, "lock", "release")
 	}
 	if got.Locks[0].Through != "" {
 		var refs []string
@@ -88,17 +61,7 @@ func (a *app) acquireLocks(ctx context.Context, r *request) error {
 		}
 		advice.SaySuccessors(ctx, r.cluster, a.out, refs, r.Bool("tree"))
 	}
-	if !r.Bool("export") {
-		return a.printAcquired(got)
-	}
-	if err := a.printExports(r.Context, got, &ask, cluster); err != nil {
-		release := func(l api.LockGrant) string {
-			n := &locks.Entry{Kind: locks.Reference, Name: l.Ref}
-			return advice.ReleaseCommand(n, api.Hold{RunID: ask.RunID, Token: l.Token})
-		}
-		return fmt.Errorf("%w\nThe lock is held. This releases it: %s", err, render.JoinFunc(got.Locks, "; ", release))
-	}
-	return nil
+	return a.printAcquired(got)
 }
 
 func (a *app) printAcquired(got *api.LockAcquired) error {
@@ -113,26 +76,24 @@ func (a *app) printAcquired(got *api.LockAcquired) error {
 
 func (a *app) lockRelease() *cli.Command {
 	return &cli.Command{
-		Name: "release", Usage: "give references back, or leave their queues; all of them or none", ArgsUsage: "[REF...]",
-		Description: `Without arguments lockctl releases the locks that "lockctl lock acquire --export" has put
-into the environment, with exactly these tokens. Exit code 1 says that one of them was
-lost before.
+		Name: "release", Usage: "give references back, or leave their queues; all of them or none", ArgsUsage: "REF...",
+		Description: `Exit code 1 says that one of the locks was lost before.
 
 Only --success records a success, and --failure records a failure. A plain release of a job's lock
 records neither, so it suits a trap. If the job has --until-success or --keep-on-failure, it
 records a failure. A lock that is kept after a failure needs its --token, or "lockctl release".
 
-After an acquire with --session and without --export, name that session or the token. Otherwise a
-second execution with the same run id could release the lock of the first.
+After an acquire with --session, name that session or the token. Otherwise a second execution
+with the same run id could release the lock of the first.
 
 With --token and break permission, it also releases another user's kept or persistent hold.
 
-  lockctl lock release --success || echo "the lock was lost earlier"
+  lockctl lock release prod/db --run-id "$BUILD_ID" --success || echo "the lock was lost earlier"
   lockctl lock release prod/db prod/api --run-id "$BUILD_ID"
   lockctl lock release prod/db --run-id "$BUILD_ID" --failure "the migration failed"`,
 		Flags:        append([]cli.Flag{runFlag(), sessionFlag(), tokenFlag()}, outcomeFlags()...),
 		BashComplete: a.complete(completeNames(locks.Reference)),
-		Action: a.request(0, api.MaxRefs, func(ctx context.Context, r *request) error {
+		Action: a.request(1, api.MaxRefs, func(ctx context.Context, r *request) error {
 			if err := checkOutcomeFlags(r.Context); err != nil {
 				return err
 			}
@@ -147,14 +108,6 @@ With --token and break permission, it also releases another user's kept or persi
 			for i, ref := range r.args {
 				refs[i] = api.LockGive{Ref: ref, Token: r.Uint64("token")}
 			}
-			if len(refs) == 0 {
-				if refs, err = a.exportedLocks(r); err != nil {
-					return err
-				}
-			}
-			if err := a.checkNotInherited(r, run, refs); err != nil {
-				return err
-			}
 			err = a.releaseLocks(ctx, r, map[string][]api.LockGive{run: refs}, a.releaseAsScript)
 			return a.liftByToken(ctx, r, locks.Reference, run, err)
 		}),
@@ -164,7 +117,7 @@ With --token and break permission, it also releases another user's kept or persi
 // releaseAsScript names the script's session. The cluster counts a success only for a release through the hold's own
 // session (rule 29).
 func (a *app) releaseAsScript(ctx context.Context, r *request, ask api.LockRelease) (*api.LockReleased, error) {
-	ask.Session = a.sessionOf(r.Context, ask.RunID)
+	ask.Session = r.String("session")
 	release := advice.Release{Kind: locks.Reference, Run: ask.RunID, NamesSession: ask.Session != ""}
 	for _, give := range ask.Refs {
 		release.Names = append(release.Names, locks.Clean(give.Ref))
@@ -172,9 +125,6 @@ func (a *app) releaseAsScript(ctx context.Context, r *request, ask api.LockRelea
 	v, err := decide(ctx, r, release)
 	if err != nil {
 		return nil, err
-	}
-	if v.holdsNone && len(r.args) == 0 && wereReleased(ctx, r.cluster, ask.Refs) { // a trap follows --success
-		return &api.LockReleased{Result: api.Released, Refs: release.Names}, nil
 	}
 	ask.Failed, ask.Refs = v.outcome, slices.Clone(ask.Refs)
 	for i, give := range ask.Refs {
@@ -187,40 +137,8 @@ func (a *app) releaseAsScript(ctx context.Context, r *request, ask api.LockRelea
 	}
 	if err == nil {
 		a.sayVerdict(ctx, r, v, got.Kept)
-		a.closeIfUnused(ctx, r, ask.Session)
 	}
 	return got, err
-}
-
-// wereReleased reports whether the history shows that their own run has released all of these holds.
-func wereReleased(ctx context.Context, cluster *client.Client, gives []api.LockGive) bool {
-	for _, give := range gives {
-		e, found := locks.Reference.Ending(ctx, cluster, give.Ref, give.Token)
-		if !found || e.End != api.WasReleased || e.By != nil {
-			return false
-		}
-	}
-	return true
-}
-
-// exportedLocks reads the variables that "lock acquire --export" has set.
-func (a *app) exportedLocks(r *request) ([]api.LockGive, error) {
-	names, tokens := a.env.Get(lockenv.Ref), strings.Split(a.env.Get(lockenv.Token), "\n")
-	if names == "" {
-		return nil, exit.Usagef("%s: name the references, or let \"lockctl lock acquire --export\" set %s", r.Command.HelpName, lockenv.Ref)
-	}
-	var refs []api.LockGive
-	for i, name := range strings.Split(names, "\n") {
-		if i >= len(tokens) {
-			return nil, exit.Usagef("%s: %s has fewer lines than %s", r.Command.HelpName, lockenv.Token, lockenv.Ref)
-		}
-		token, err := strconv.ParseUint(tokens[i], 10, 64)
-		if err != nil {
-			return nil, exit.Usagef("%s: %s: %w", r.Command.HelpName, lockenv.Token, err)
-		}
-		refs = append(refs, api.LockGive{Ref: name, Token: token})
-	}
-	return refs, nil
 }
 
 func (a *app) lockDowngrade() *cli.Command {

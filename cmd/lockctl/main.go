@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"syscall"
@@ -87,10 +86,6 @@ func (a *app) run(ctx context.Context, args []string) int {
 	a.gotInterrupt = errors.Is(context.Cause(ctx), exit.Interrupted{Signal: syscall.SIGINT})
 	if code == exit.Usage {
 		a.line.SayMistake()
-	}
-	if err != nil && a.line.Enables("lockctl lock acquire", "--export") {
-		// The shell ignores the exit code of the lockctl in eval "$(lockctl ...)".
-		fmt.Fprintf(a.out.Stdout, "(exit %d)\n", code)
 	}
 	access := advice.Access{SocketDenied: a.socketDenied, FromCredentials: health.FromCredentials(a.config)}
 	access.Unconfigured = a.isUnconfigured && stopped == ""

@@ -324,3 +324,14 @@ func TestTheHelpOfRunFitsTwoScreens(t *testing.T) {
 			len(lines), columns, &help)
 	}
 }
+
+// The script run_self in test/lockctl tries the line of the help.
+func TestTheManualHasTheSelfLockingLineOfTheHelp(t *testing.T) {
+	joined := regexp.MustCompile(`\\\n +`).ReplaceAllString(runSummary, "")
+	line := regexp.MustCompile(`\[ .*unset LOCKED`).FindString(joined)
+	for _, page := range []string{"../../README.md", "../../docs/lockctl/script.md"} {
+		if text, err := os.ReadFile(page); line == "" || !strings.Contains(string(text), line) {
+			t.Errorf("%s lacks %q: %v", page, line, err)
+		}
+	}
+}

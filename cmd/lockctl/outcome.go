@@ -57,11 +57,9 @@ func checkOutcomeFlags(c *cli.Context) error {
 type verdict struct {
 	outcome api.Failed
 	// tokens has the token of each hold, by name, if the outcome is right only for these holds.
-	tokens map[string]uint64
-	// holdsNone says that the run is known to hold none of the names.
-	holdsNone bool
-	release   advice.Release
-	notes     []string
+	tokens  map[string]uint64
+	release advice.Release
+	notes   []string
 }
 
 // decide returns the verdict of a release. It must be called before that release.
@@ -86,7 +84,7 @@ func decide(ctx context.Context, r *request, release advice.Release) (*verdict, 
 		return v, nil
 	}
 	holds := release.Among(state.Holds)
-	if !r.IsSet("token") && len(r.args) > 0 {
+	if !r.IsSet("token") {
 		if err := refuseKeptFailure(holds); err != nil {
 			return nil, err
 		}
@@ -124,7 +122,7 @@ func (v *verdict) decidePlain(holds []api.NamedHold) error {
 	case hasJob:
 		v.outcome = unfinished
 	case len(holds) == 0: // a waiting request may be granted before the release arrives
-		v.outcome, v.holdsNone = unfinished, true
+		v.outcome = unfinished
 	default: // a retry may take a hold over before the release arrives, and must not succeed by it
 		v.tokens = make(map[string]uint64)
 		for _, h := range holds {

@@ -68,11 +68,10 @@ Nor does it while a lock of the run is kept after a failure.
 	}
 }
 
-// releaseRun names the script's session only after a refusal. An exported session may have ended, and below level 6
-// no release needs one.
+// releaseRun names --session only after a refusal, because that session may have ended.
 func (a *app) releaseRun(ctx context.Context, r *request, run string) (*api.ReleasedCount, error) {
 	got, err := r.cluster.RunRelease(ctx, run)
-	if session := a.sessionOf(r.Context, run); session != "" && errors.Is(err, client.ErrNotHeld) {
+	if session := r.String("session"); session != "" && errors.Is(err, client.ErrNotHeld) {
 		got, err = r.cluster.RunReleaseIn(ctx, run, session)
 	}
 	return got, advice.RunElsewhere(ctx, r.cluster, run, err)

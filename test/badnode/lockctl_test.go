@@ -80,17 +80,6 @@ func TestLockctlWaitsForSlowDisksUnlessItHasATimeout(t *testing.T) {
 		expect(0, "release --run-id r held")
 	})
 	all.Go(func() { expect(69, "key acquire --persistent --run-id r --timeout 5s impatient") })
-	all.Go(func() {
-		script := exec.CommandContext(t.Context(), "sh", "-ec", `eval "$("$0" lock acquire kept --ttl 4s --export)"
-			"$0" keepalive --background --addr "$1"`, binaries.Lockctl(), strings.TrimPrefix(slow[1], "LOCKD_ADDR="))
-		script.Env = direct
-		if output, err := script.CombinedOutput(); err != nil { // returns when the background process has exited
-			t.Errorf("keepalive: %v: %s", err, output)
-		}
-		if _, output := lockctl(t, direct, "history", "kept", "-o", "plain"); !strings.Contains(output, "closed") {
-			t.Errorf("the session of keepalive was not closed: %s", output)
-		}
-	})
 	all.Wait()
 }
 
@@ -125,7 +114,7 @@ func TestLockctlWaitsUntilACertificateIsValid(t *testing.T) {
 // Without an answer nobody knows whether the lock is held, and without the run nobody can release it.
 func TestLockctlSaysHowToReleaseALockWhoseAnswerWasLost(t *testing.T) {
 	good := real.Start(t, binaries, 1).Nodes[0].URL
-	for _, args := range []string{"hold --reason why", "lock acquire --persistent --export", "key acquire --persistent --run-id r"} {
+	for _, args := range []string{"hold --reason why", "lock acquire --persistent --run-id l", "key acquire --persistent --run-id r"} {
 		args := append(strings.Fields(args), "--timeout", "2s")
 		env := []string{"HOME=" + t.TempDir(), "LOCKD_ADDR=" + badnode.LosesAnswers(1)(t, good)}
 		if code, output := lockctl(t, env, append(args, args[0]+"/once")...); code != 0 || strings.Contains(output, "already") {

@@ -193,9 +193,8 @@ func clientVariables(t *testing.T, binaries real.Binaries, node *real.Node) (nam
 		names = append(names, "variable lockctl reads LOCKD_ADDR")
 	}
 	for command, args := range map[string]string{
-		"run":          "a -- env",
-		"run --key":    "b -- env",
-		"lock acquire": "c --export --ttl=1m --run-id=compat",
+		"run":       "a -- env",
+		"run --key": "b -- env",
 	} {
 		out, code := run(t, nil, append([]string{lockctl, address}, strings.Fields(command+" "+args)...)...)
 		if code != 0 {

@@ -36,20 +36,6 @@ var sshChecks = map[string][]step{
 {"name":"e/f","token":5}
 79`),
 
-	"exported locks": shellCheck(`
-		lockctl run a -- bash -c 'eval "$(lockctl lock acquire b --ttl 1m --export)"
-			lockctl ssh web1 true; fences
-			lockctl lock release >log; lockctl ssh web1 true; fences'
-		eval "$(lockctl lock acquire c --ttl 1m --export)"; lockctl lock release >log
-		lockctl ssh web1 echo ran 2>log; echo $?
-		eval "$(lockctl lock acquire d --ttl 1m --export)"; lockctl break d --token $LOCKD_FENCE --reason test >log 2>&1
-		lockctl ssh web1 echo ran 2>log; echo $?`,
-		`{"name":"a","token":1}
-{"name":"b","token":2}
-{"name":"a","token":1}
-64
-79`),
-
 	"a clean-up that prints": shellCheck(`
 		line='trap "seq 99999; seq 99999 >&2 && touch ~/cleaned" TERM; deploy.sh 1; true'
 		slowly lockctl run a b -- lockctl ssh --kill-after 1m web1 "$line"; kill $!; wait

@@ -28,9 +28,8 @@ type Line struct {
 	// Args are all arguments, AfterDashes those that follow "--" or belong to ssh. Run sets both.
 	Args, AfterDashes []string
 
-	// name is the HelpName of the command, and command its words and flags as arrange returns them.
-	name    string
-	command []string
+	// name is the HelpName of the command.
+	name string
 	// mistake is what looks wrong in Args, until the user has been told.
 	mistake *mistake
 }
@@ -57,10 +56,15 @@ func (l *Line) Run(ctx context.Context, root *cli.App, args []string) error {
 	} else if at := slices.Index(args, "--"); at >= 0 {
 		args, l.AfterDashes = args[:at], args[at+1:]
 	}
+	if slices.ContainsFunc(args, isExportFlag) {
+		fmt.Fprintln(l.Out.Stdout, "exit", exit.Usage) // eval "$(lockctl ...)" ignores lockctl's exit code
+		return exit.Usagef(`there is no flag "export": nothing could stop a shell that has lost its lock. ` +
+			`Let the script lock itself with the line in "lockctl run --help"`)
+	}
 	command, others := arrange(root, usualWords(args), l.AfterDashes != nil)
 	if named := findCommand(root.Commands, command[1:]); named != nil {
 		l.mistake = findMistake(named, l.Args)
-		l.name, l.command = named.HelpName, command
+		l.name = named.HelpName
 	}
 	for _, word := range args {
 		if !utf8.ValidString(word) {
@@ -71,6 +75,11 @@ func (l *Line) Run(ctx context.Context, root *cli.App, args []string) error {
 		command = append(command, "--")
 	}
 	return root.RunContext(ctx, append(command, others...))
+}
+
+func isExportFlag(word string) bool {
+	name, _, _ := strings.Cut(word, "=")
+	return name == "--export" || name == "-export"
 }
 
 // checkCommandLine runs before every command, and before the groups above it.
@@ -116,13 +125,6 @@ func (l *Line) Command() string { return cmp.Or(l.name, "lockctl") }
 // String returns the line for a shell.
 func (l *Line) String() string {
 	return render.JoinFunc(append([]string{"lockctl"}, l.Args[1:]...), " ", render.ShellQuote)
-}
-
-// Enables reports whether the line names command, such as "lockctl hold", and switches its boolean
-// flag on. It also works for a line that cannot be parsed, or in which the flag stands in place of a value.
-func (l *Line) Enables(command, flag string) bool {
-	return l.name == command && (slices.Contains(l.Args, flag) || slices.Contains(l.command, flag) ||
-		slices.Contains(l.command, flag+"=true"))
 }
 
 // SayMistake says what the line probably meant, unless it looks right or the user has been told.

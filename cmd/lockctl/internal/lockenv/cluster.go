@@ -48,18 +48,16 @@ func (env Env) OwnCluster() (c Cluster) {
 	return c
 }
 
-// outerCluster is the value of LOCKD_OUTER_CLUSTER and LOCKD_EXPORTED_CLUSTER. It contains absolute paths, and no
-// secret. The variables of package client cannot carry it: they would mix with the flags of a nested lockctl that
-// names another cluster.
+// outerCluster is the value of LOCKD_OUTER_CLUSTER. It contains absolute paths, and no secret. The variables of package
+// client cannot carry it: they would mix with the flags of a nested lockctl that names another cluster.
 type outerCluster struct {
 	Cluster
 	// HasText says that the credentials were given as text. TextVariable names a variable with that text, if any.
 	HasText      bool   `json:"has_text,omitzero"`
 	TextVariable string `json:"text_variable,omitzero"`
 	// Seen has a digest of each variable of package client that was set. A script that changes one overrides Cluster.
-	Seen map[string]string `json:"seen,omitempty"`
-	// Holder is zero for an exported lock.
-	Holder holder `json:"holder,omitzero"`
+	Seen   map[string]string `json:"seen,omitempty"`
+	Holder holder            `json:"holder,omitzero"`
 }
 
 func digest(value string) string {
@@ -74,9 +72,15 @@ func digest(value string) string {
 // lockctl has exited, or if LOCKD_ADDR or LOCKD_CREDENTIALS has changed since. Another variable that has changed
 // replaces only its own field.
 func (env Env) Cluster() (Cluster, error) {
-	outer, err := env.readCluster(OuterCluster)
-	if outer == nil || outer.Holder.hasExited() {
-		return env.OwnCluster(), err
+	if env.Get(OuterCluster) == "" {
+		return env.OwnCluster(), nil
+	}
+	var outer outerCluster
+	if err := json.Unmarshal([]byte(env.Get(OuterCluster)), &outer); err != nil {
+		return Cluster{}, exit.Usagef("%s is damaged: %w", OuterCluster, err)
+	}
+	if outer.Holder.hasExited() {
+		return env.OwnCluster(), nil
 	}
 	hasChanged := func(name string) bool { return digest(env.Get(name)) != outer.Seen[name] }
 	if hasChanged(addrVariable) || hasChanged(credentialsVariable) {
@@ -87,34 +91,6 @@ func (env Env) Cluster() (Cluster, error) {
 			*field = env.Get(variableOf(flag))
 		}
 	}
-	return env.withText(outer)
-}
-
-// ClusterOfExport returns the cluster of the lock that the shell has exported, or else Cluster.
-func (env Env) ClusterOfExport() (Cluster, error) {
-	exported, err := env.readCluster(ExportedCluster)
-	if err != nil {
-		return Cluster{}, err
-	}
-	if exported == nil {
-		return env.Cluster()
-	}
-	return env.withText(exported)
-}
-
-// readCluster returns nil if the variable is not set.
-func (env Env) readCluster(variable string) (outer *outerCluster, err error) {
-	if env.Get(variable) == "" {
-		return nil, nil
-	}
-	if err := json.Unmarshal([]byte(env.Get(variable)), &outer); err != nil {
-		return nil, exit.Usagef("%s is damaged: %w", variable, err)
-	}
-	return outer, nil
-}
-
-// withText returns the cluster, with its credentials if they were given as text.
-func (env Env) withText(outer *outerCluster) (Cluster, error) {
 	if outer.HasText {
 		outer.Credentials = env.Get(outer.TextVariable)
 		if !isText(outer.Credentials) {
@@ -141,18 +117,8 @@ func (env Env) ClusterVariables(c Cluster) ([]string, error) {
 		return nil, nil
 	}
 	outer.Holder = thisProcess()
-	return []string{outer.variable(OuterCluster)}, nil
-}
-
-// ExportVariable returns LOCKD_EXPORTED_CLUSTER as NAME=VALUE, for a shell that holds a lock in c.
-func (env Env) ExportVariable(c Cluster) (string, error) {
-	outer, err := env.describe(c)
-	return outer.variable(ExportedCluster), err
-}
-
-func (o outerCluster) variable(name string) string {
-	text, _ := json.Marshal(o) // it has only plain fields
-	return name + "=" + string(text)
+	text, _ := json.Marshal(outer) // it has only plain fields
+	return []string{OuterCluster + "=" + string(text)}, nil
 }
 
 func (env Env) describe(c Cluster) (outer outerCluster, err error) {

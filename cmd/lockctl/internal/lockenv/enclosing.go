@@ -3,19 +3,16 @@ package lockenv
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
-	"lockd/api"
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/exit"
-	"lockd/cmd/lockctl/internal/render"
 )
 
 // A Lock is one name under which a process runs. LOCKD_OUTER_LOCKS has one in each line, as JSON. The other variables
-// show only the innermost lock, may carry the slot of an outer one, and are overwritten by "lock acquire --export".
+// show only the innermost lock, and may carry the slot of an outer one.
 type Lock struct {
 	// Run is empty below "lockctl fence".
 	Run   string `json:"run,omitzero"`
@@ -24,9 +21,8 @@ type Lock struct {
 	// Slot is nil unless the lock has a limit above 1.
 	Slot *int `json:"slot,omitzero"`
 	// IsReader says that the lock is shared, without a limit.
-	IsReader bool `json:"reader,omitzero"`
-	// Holder is zero for an exported lock.
-	Holder holder `json:"holder,omitzero"`
+	IsReader bool   `json:"reader,omitzero"`
+	Holder   holder `json:"holder,omitzero"`
 }
 
 // LocksVariable returns LOCKD_OUTER_LOCKS as NAME=VALUE, with inner added as locks of this process.
@@ -41,8 +37,7 @@ func (env Env) LocksVariable(inner ...Lock) string {
 }
 
 // EnclosingLocks returns the locks around this process, each name once. It calls connect only for locks that may have
-// been released: exported ones, and those whose lockctl has exited. If an exported lock was lost,
-// the error has the code exit.Lost.
+// been released, because their lockctl has exited.
 func (env Env) EnclosingLocks(ctx context.Context, connect func() (*client.Client, error)) ([]Lock, error) {
 	var all []Lock
 	for _, line := range env.inherited(OuterLocks, "") {
@@ -52,62 +47,8 @@ func (env Env) EnclosingLocks(ctx context.Context, connect func() (*client.Clien
 		}
 		all = append(all, l)
 	}
-	hasRun := func(run string) bool { return slices.ContainsFunc(all, func(l Lock) bool { return l.Run == run }) }
-	for _, run := range slices.DeleteFunc(env.OuterRuns(), hasRun) {
-		cluster, err := connect()
-		if err != nil {
-			return nil, err
-		}
-		held, err := env.exportedLocks(ctx, cluster, run)
-		if err != nil {
-			return nil, fmt.Errorf("check the exported lock: %w", err)
-		}
-		all = append(all, held...)
-	}
-	if run := env.Get(Run); run != "" && !hasRun(run) {
-		return lastOfEachName(withoutReleased(ctx, all, connect)), nil // LOCKD_REF has been released
-	}
 	innermost, err := env.innermostLocks(all)
 	return lastOfEachName(withoutReleased(ctx, append(all, innermost...), connect)), err
-}
-
-// exportedLocks returns the locks of the environment that run still holds.
-func (env Env) exportedLocks(ctx context.Context, cluster *client.Client, run string) (held []Lock, err error) {
-	state, err := cluster.RunGet(ctx, run)
-	if err != nil {
-		return nil, err
-	}
-	tokens := env.OuterTokens()
-	for _, h := range state.Holds {
-		l := Lock{Run: run, Name: h.Key + h.Ref, Token: h.Token, IsReader: h.Mode == api.Shared && h.Slot == nil}
-		if h.Slot != nil && h.Limit > 1 {
-			l.Slot = new(int(*h.Slot))
-		}
-		if slices.Contains(tokens, fmt.Sprint(h.Token)) {
-			held = append(held, l)
-		}
-	}
-	if run == env.Get(Run) {
-		err = env.CheckNotLost(ctx, cluster)
-	}
-	return held, err
-}
-
-// CheckNotLost returns an error with the code exit.Lost if the history shows that a lock in LOCKD_REF was lost.
-func (env Env) CheckNotLost(ctx context.Context, cluster *client.Client) error {
-	tokens := strings.Split(env.Get(Token), "\n")
-	for ref := range strings.SplitSeq(env.Get(Ref), "\n") {
-		history, err := cluster.History(ctx, api.Name{Ref: ref})
-		if err != nil {
-			continue
-		}
-		for _, e := range history.Endings {
-			if e.End != api.WasReleased && e.End != api.WasReplaced && slices.Contains(tokens, fmt.Sprint(e.Token)) {
-				return exit.With(exit.Lost, fmt.Errorf("%s is lost: %s", render.Name(ref), render.Taken(e)))
-			}
-		}
-	}
-	return nil
 }
 
 // innermostLocks reads LOCKD_REF and LOCKD_FENCE. They differ from known if "run --inside" names a part of a tree

@@ -10,7 +10,7 @@ import (
 
 func TestVariablesReplaceInheritedOnes(t *testing.T) {
 	env := Env{"A=1", "LOCKD_FENCE=old", "LOCKD_ADDR=x"}
-	got := env.With(Variables("me", "", []string{"a", "b"}, []uint64{7, 8}))
+	got := env.With(Variables("me", []string{"a", "b"}, []uint64{7, 8}))
 	if want := []string{"A=1", "LOCKD_ADDR=x", "LOCKD_REF=a\nb", "LOCKD_RUN_ID=me", "LOCKD_FENCE=7\n8"}; !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}

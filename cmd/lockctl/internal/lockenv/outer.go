@@ -29,53 +29,17 @@ func (env Env) IsJobOf(run string) bool {
 	return slices.Contains(strings.Split(env.Get(OuterRuns), "\n"), run)
 }
 
-// maxNesting is how many outer runs the cluster follows (rule 28).
-const maxNesting = 8
-
-// OuterRun returns the run in which own is nested, or "". That is the innermost of OuterRuns through which the cluster
-// finds all that are still at work: a script keeps LOCKD_RUN_ID after it has released an exported lock.
-func (env Env) OuterRun(ctx context.Context, cluster *client.Client, own string) (chosen string, err error) {
-	runs := slices.DeleteFunc(env.OuterRuns(), func(run string) bool { return run == own })
-	if len(runs) == 1 {
-		return runs[0], nil
-	}
-	for _, run := range runs {
-		chain, err := workingChain(ctx, cluster, run, chosen)
-		if err != nil {
-			return "", err
-		}
-		isOutermost := len(chain) > 0 && chosen == ""
-		if isOutermost || slices.Contains(chain, chosen) {
-			chosen = run
+// OuterRun returns the run in which own is nested, or "". That is the innermost other one of OuterRuns.
+func (env Env) OuterRun(own string) string {
+	for _, run := range slices.Backward(env.OuterRuns()) {
+		if run != own {
+			return run
 		}
 	}
-	return chosen, nil
+	return ""
 }
 
-// workingChain returns run and the runs around it up to last, as far as each holds a lock in a session.
-func workingChain(ctx context.Context, cluster *client.Client, run, last string) (chain []string, err error) {
-	for run != "" && len(chain) < maxNesting {
-		if run == last {
-			return append(chain, run), nil
-		}
-		state, err := cluster.RunGet(ctx, run, client.Most(locks.MaxRead))
-		if err != nil {
-			return nil, err
-		}
-		working := slices.DeleteFunc(state.Holds, func(h api.NamedHold) bool { return h.Session == "" })
-		if len(working) == 0 {
-			break
-		}
-		chain = append(chain, run)
-		run = ""
-		for _, h := range working {
-			run = cmp.Or(run, h.OuterRunID)
-		}
-	}
-	return chain, nil
-}
-
-// OuterTokens returns the fencing tokens of those locks, in decimal.
+// OuterTokens returns the fencing tokens of the locks of OuterRuns, in decimal.
 func (env Env) OuterTokens() []string { return env.inherited(OuterTokens, Token) }
 
 // inherited returns the lines of two variables: one for all locks around this process, and one for the innermost.

@@ -10,7 +10,7 @@ import (
 	"lockd/cmd/lockctl/internal/render"
 )
 
-// The variables by which a command or a shell knows its locks. Those that say where
+// The variables by which a command knows its locks. Those that say where
 // the cluster is are in package client.
 const (
 	// Ref has the references, one in each line.
@@ -28,13 +28,6 @@ const (
 	OuterLocks = "LOCKD_OUTER_LOCKS"
 	// OuterCluster says which cluster has the lock of the innermost "lockctl run". See Env.Cluster.
 	OuterCluster = "LOCKD_OUTER_CLUSTER"
-	// ExportedCluster says which cluster has the lock that the shell has exported last.
-	ExportedCluster = "LOCKD_EXPORTED_CLUSTER"
-	Session         = "LOCKD_SESSION"
-	// Renewer has the pid of the process that renews Session for "lock acquire --export".
-	Renewer = "LOCKD_RENEWER"
-	// Shell has the pid of the shell for which the renewer does that.
-	Shell = "LOCKD_SHELL_PID"
 	// Label is followed by the key of a label. Those variables are of the innermost lock on resources.
 	Label = "LOCKD_LABEL_"
 	// PreviousFailure says how an earlier holder has failed, or that it expired or was broken. It is empty if not.
@@ -54,18 +47,13 @@ func (env Env) Get(name string) string {
 	return ""
 }
 
-// Variables returns the variables as NAME=VALUE. Without a session LOCKD_SESSION
-// is missing.
-func Variables(run, session string, names []string, tokens []uint64) []string {
-	variables := []string{
+// Variables returns Ref, Run and Token as NAME=VALUE.
+func Variables(run string, names []string, tokens []uint64) []string {
+	return []string{
 		Ref + "=" + strings.Join(names, "\n"),
 		Run + "=" + run,
 		Token + "=" + render.Joined(tokens, "\n"),
 	}
-	if session != "" {
-		variables = append(variables, Session+"="+session)
-	}
-	return variables
 }
 
 // SlotVariable returns LOCKD_SLOT as NAME=VALUE. A name that slots lacks has slot 0.

@@ -287,7 +287,7 @@ func (x *execution) processConfig() supervise.Config {
 	if len(outerRuns) > 0 { // the search reads the environment of each process above
 		outerTokens = x.Env.OuterTokens()
 	}
-	variables := append(lockenv.Variables(x.guard.Run(), "", names, tokens),
+	variables := append(lockenv.Variables(x.guard.Run(), names, tokens),
 		lockenv.OuterRuns+"="+strings.Join(append(outerRuns, x.guard.Run()), "\n"),
 		lockenv.OuterTokens+"="+strings.Join(append(outerTokens, render.Joined(tokens, "\n")), "\n"),
 		lockenv.PreviousFailure+"="+x.previousFailure())

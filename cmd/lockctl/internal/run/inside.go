@@ -48,7 +48,7 @@ func (x *execution) runInside(held []lockenv.OuterLock) error {
 		}
 	}
 	names, values := sortedTokens(tokens)
-	variables := lockenv.Variables(held[0].Run, "", names, values)
+	variables := lockenv.Variables(held[0].Run, names, values)
 	if len(slots) > 0 || x.hasSlots() {
 		variables = append(variables, lockenv.SlotVariable(names, slots))
 	}

@@ -16,10 +16,6 @@ const (
 	// maxCleanupTime is how long lockctl waits for the end of its session, and for a release after
 	// a signal.
 	maxCleanupTime = 30 * time.Second
-	// ownerCheck is how often AwaitEnd looks at its context, and at a process without a pidfd.
-	ownerCheck = 100 * time.Millisecond
-	// maxKeepalivePause bounds the time between two keepalives of a long session.
-	maxKeepalivePause = time.Minute
 )
 
 // forCleanup returns a context that outlasts ctx by maxCleanupTime at most. It is done after

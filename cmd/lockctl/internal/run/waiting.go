@@ -22,10 +22,10 @@ import (
 // acquire waits for the lock. Without --wait it fails early if the cluster does not answer:
 // the wait itself has no end.
 func (x *execution) acquire(ctx context.Context) (*client.Guard, error) {
-	outer, err := x.reachCluster(ctx)
-	if err != nil {
+	if err := x.reachCluster(ctx); err != nil {
 		return nil, cmp.Or(context.Cause(ctx), err)
 	}
+	outer := x.Env.OuterRun(x.RunID)
 	x.isNested = outer != ""
 	options := append(slices.Clone(x.ClientOptions), client.OwnSession(), client.NestedIn(outer))
 	if !x.waitUntil.IsZero() {
@@ -62,15 +62,13 @@ func (x *execution) acquire(ctx context.Context) (*client.Guard, error) {
 	return guard, err
 }
 
-// reachCluster waits for a leader, and returns the run in which this one is nested.
-func (x *execution) reachCluster(ctx context.Context) (outer string, err error) {
+// reachCluster waits for a leader.
+func (x *execution) reachCluster(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, max(time.Until(x.waitUntil), 0)+x.Timeout)
 	defer cancel()
 	// Unlike the question for the leader, this one takes the stream that the lock will use.
-	if _, err := x.cluster.RunGet(ctx, "probe", client.Most(1)); err != nil {
-		return "", err
-	}
-	return x.Env.OuterRun(ctx, x.cluster, x.RunID)
+	_, err := x.cluster.RunGet(ctx, "probe", client.Most(1))
+	return err
 }
 
 func (x *execution) lockNames(ctx context.Context, options []client.Option) (*client.Guard, error) {
