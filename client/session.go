@@ -150,6 +150,7 @@ func (c *Client) openSession(ctx context.Context, ttl time.Duration, reserve boo
 	parent := context.Background()
 	if joblease.IsMarked(ctx) {
 		parent, s.pace = joblease.Mark(parent), s.ttl
+		joblease.ReportSession(ctx, s.id)
 	}
 	if opened.Reserved {
 		open.Reserve = false

@@ -40,8 +40,8 @@ type acquireFlag struct {
 }
 
 // acquireFlags is the one list of those flags. A flag has several rows if its help differs between
-// commands. keyRequest, lockRequest and clientOptions send the values. Package cli changes a flag while
-// it parses, so each call returns new ones.
+// commands. keyRequest, lockRequest, nameOptions and jobOptions send the values. Package cli changes a flag
+// while it parses, so each call returns new ones.
 func acquireFlags() []acquireFlag {
 	w := []string{"w"}
 	return []acquireFlag{
@@ -264,27 +264,36 @@ func (a *app) sendKeyAcquire(ctx context.Context, r *request, ask api.KeyAcquire
 	return got, err
 }
 
-// clientOptions returns the options of "run" for the flags that are given. "run" itself adds those for
-// --run-id, --ttl and --wait, which also have an effect when they are left out.
-func clientOptions(c *cli.Context) (options []client.Option) {
-	addIf := func(given bool, option client.Option) {
-		if given {
-			options = append(options, option)
-		}
+// An optionList collects the options of "run" for the flags that are given.
+type optionList []client.Option
+
+func (l *optionList) addIf(given bool, option client.Option) {
+	if given {
+		*l = append(*l, option)
 	}
-	addIf(c.Bool("latest"), client.Latest())
-	addIf(c.IsSet("build-number"), client.BuildNumber(buildNumberOf(c)))
-	addIf(c.IsSet("min-hold"), client.MinHold(c.Duration("min-hold")))
-	addIf(c.Bool("until-success"), client.UntilSuccess())
-	addIf(c.IsSet("reason"), client.Reason(reasonOf(c)))
-	addIf(c.IsSet("limit"), client.Limit(limitOf(c)))
-	addIf(c.IsSet("any"), client.Any(attributesOf(c).Any))
-	addIf(whereOf(c) != nil, client.Where(whereOf(c)...))
-	addIf(c.Bool("shared"), client.Shared())
-	addIf(c.Bool("tree"), client.Tree())
-	addIf(c.Bool("first"), client.First())
-	addIf(c.IsSet("through"), client.AlsoThrough(c.StringSlice("through")...))
-	addIf(c.IsSet("keep-on-failure"), client.KeepOnFailure(c.Duration("keep-on-failure")))
+}
+
+// nameOptions returns the options that say what to lock. "run" itself adds those for --run-id, --ttl and --wait, which
+// also have an effect when they are left out.
+func nameOptions(c *cli.Context) (options optionList) {
+	options.addIf(c.IsSet("reason"), client.Reason(reasonOf(c)))
+	options.addIf(c.IsSet("limit"), client.Limit(limitOf(c)))
+	options.addIf(c.IsSet("any"), client.Any(attributesOf(c).Any))
+	options.addIf(whereOf(c) != nil, client.Where(whereOf(c)...))
+	options.addIf(c.Bool("shared"), client.Shared())
+	options.addIf(c.Bool("tree"), client.Tree())
+	options.addIf(c.IsSet("through"), client.AlsoThrough(c.StringSlice("through")...))
+	return options
+}
+
+// jobOptions returns the options by which a job affects the queue, or the name after its release.
+func jobOptions(c *cli.Context) (options optionList) {
+	options.addIf(c.Bool("latest"), client.Latest())
+	options.addIf(c.Bool("first"), client.First())
+	options.addIf(c.IsSet("build-number"), client.BuildNumber(buildNumberOf(c)))
+	options.addIf(c.IsSet("min-hold"), client.MinHold(c.Duration("min-hold")))
+	options.addIf(c.Bool("until-success"), client.UntilSuccess())
+	options.addIf(c.IsSet("keep-on-failure"), client.KeepOnFailure(c.Duration("keep-on-failure")))
 	return options
 }
 

@@ -14,7 +14,7 @@ func sent(t *testing.T, command acquirers, args ...string) (request any) {
 	app := &cli.App{Flags: flagsOf(command, ""), Action: func(c *cli.Context) error {
 		switch command {
 		case inRun:
-			request = len(clientOptions(c))
+			request = len(nameOptions(c)) + len(jobOptions(c))
 		case inKey:
 			request = keyRequest(c, "name")
 		default:
@@ -33,7 +33,7 @@ func TestEveryAcquireFlagChangesTheRequest(t *testing.T) {
 		for _, f := range flagsOf(command, "") {
 			flag, value := f.Names()[0], "1"
 			if command == inRun && slices.Contains([]string{"run-id", "ttl", "wait"}, flag) {
-				continue // see clientOptions
+				continue // see nameOptions
 			}
 			if _, isDuration := f.(*cli.DurationFlag); isDuration {
 				value = "1s"

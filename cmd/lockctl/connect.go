@@ -1,14 +1,12 @@
 package main
 
 import (
-	"log/slog"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
-	"lockd/api"
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/lockenv"
@@ -52,13 +50,7 @@ func (a *app) configure(c *cli.Context, change func(*client.Config)) (client.Con
 // configFromFlags returns the configuration that the flags and the environment give.
 func (a *app) configFromFlags(c *cli.Context) (client.Config, error) {
 	named, err := a.namedCluster(c)
-	config := client.DefaultConfig()
-	config.Logger = slog.New(slog.DiscardHandler)
-	config.Name = api.AgentLockctl // whatever the program's file is called
-	config.PlainHTTP = true        // a WebSocket does not pay for a few requests
-	config.Addrs, config.Credentials, config.TokenFile = named.Addrs, named.Credentials, named.TokenFile
-	config.CACert, config.ClientCert, config.ClientKey = named.CACert, named.ClientCert, named.ClientKey
-	return config, err
+	return named.Config(), err
 }
 
 // namedCluster returns the cluster of the environment, with the flags in place of its fields. A command that names

@@ -66,7 +66,10 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer, env lockenv.Env) *app {
 // run does what args ask and returns the exit code.
 func (a *app) run(ctx context.Context, args []string) int {
 	if len(args) > 1 && args[1] == supervise.SupervisorCommand { // it needs no tree of commands, which is slow to build
-		err := supervise.RunSupervisor(args[2:])
+		will, err := supervise.RunSupervisor(args[2:])
+		if will != nil {
+			err = run.ExecuteWill(ctx, will)
+		}
 		if text := advice.Explain(err); text != "" {
 			a.out.Say("%s", text)
 		}

@@ -17,7 +17,7 @@ import (
 
 func waitAllFlag() cli.Flag {
 	return &cli.BoolFlag{
-		Name: "wait-all", Usage: "keep the lock until every process that CMD started has exited",
+		Name: "wait-all", Usage: "keep the lock until every process that CMD started has exited, even daemons",
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"os/exec"
 	"strconv"
 	"strings"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"lockd/cmd/lockctl/internal/cmdline"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/health"
+	"lockd/cmd/lockctl/internal/lockenv"
 	"lockd/cmd/lockctl/internal/render"
 	"lockd/cmd/lockctl/internal/run"
 	"lockd/internal/joblease"
@@ -46,9 +46,9 @@ To let a script lock itself, begin it with this line, with your own shell in pla
     lockctl run --inside prod/db -- bash "-${-%[cs]*}" "$0" "$@"; unset LOCKED
 "man lockctl-run", or docs/lockctl/commands.md, has the details and more examples.`
 
-const runDescription = `lockctl waits for the lock, runs CMD and releases the lock when CMD ends, even if CMD left
-a daemon running. If CMD fails, lockctl first stops what it has left, except for daemons under
-setsid or nohup. --wait-all instead keeps the lock until everything has exited.
+const runDescription = `lockctl waits for the lock, runs CMD and releases the lock when CMD and its background
+processes have ended. If CMD fails, lockctl stops them. Daemons, as under setsid -f or nohup, keep
+running in both cases. --wait-all instead keeps the lock until everything has exited.
 
 lockctl locks several references together or none of them. CMD finds
 LOCKD_REF, LOCKD_RUN_ID and LOCKD_FENCE (the token) in its environment. With several
@@ -67,7 +67,8 @@ labels in variables such as LOCKD_LABEL_SERIAL. "lockctl freeze" takes a referen
 
 If CMD fails, "lockctl history" and the next holder are told: its CMD finds the text in
 LOCKD_PREVIOUS_FAILURE. With --keep-on-failure the lock stays held instead, until a retry
-with the same --run-id succeeds, a person releases it, or it expires.
+with the same --run-id succeeds, a person releases it, or it expires. A CMD that cannot start is a
+failure that keeps and blocks nothing. lockctl records it only if the lock is free.
 
 CMD succeeds if it exits with 0 and was not cancelled. With --until-success, only a success
 blocks the name for --min-hold, so CMD must be safe to repeat. With -E 0, a job that is skipped
@@ -79,8 +80,9 @@ If the cluster cannot be reached, or a node has no room for another session, loc
 
 If the lock is lost, CMD and everything it started, on Linux even daemons, get TERM and then
 KILL, and lockctl exits with 79. If the lease cannot be renewed, they have ended before another
-run can get the lock, even if lockctl itself is stopped or killed. If somebody breaks the
-lock, the next run waits until they have ended, for 10s at most.
+run can get the lock, even if lockctl itself is stopped. If somebody breaks the lock, the next
+run waits until they have ended, for 10s at most. If lockctl is killed, they are stopped, too, and
+the lock is then released as a failure.
 
 Signals to lockctl reach CMD and what it has started, once. With --kill-mode mixed they reach
 CMD alone, which suits a program that stops its own workers. After TERM, Ctrl-C or a hang-up,
@@ -163,7 +165,11 @@ func (a *app) execute(c *cli.Context) error {
 	}
 	return run.Execute(c.Context, run.Host{
 		Stdin: a.stdin, Out: a.out, Env: a.env.With(inherited),
-		Connect: func(change func(*client.Config)) (*client.Client, error) { return a.connect(c, change) },
+		Connect: func(change func(*client.Config)) (*client.Client, lockenv.Cluster, error) {
+			connected, err := a.connect(c, change)
+			cluster.Addrs = a.config.Addrs // they may be a socket that connect has found
+			return connected, cluster, err
+		},
 		WithTimeout: func(ctx context.Context, wait time.Duration) (context.Context, context.CancelFunc) {
 			return withTimeout(ctx, c, wait)
 		},
@@ -204,10 +210,9 @@ func (a *app) runOptions(c *cli.Context) (*run.Options, error) {
 	if err := checkRunFlags(c, o); err != nil {
 		return nil, fmt.Errorf("lockctl run: %w", err)
 	}
-	o.ClientOptions = append(clientOptions(c), client.TTL(o.TTL), client.WithRun(o.RunID))
-	if o.Path, err = exec.LookPath(o.Command[0]); err != nil {
-		return nil, advice.NotInPath(err, o.Command)
-	}
+	o.NameOptions = append(nameOptions(c), client.TTL(o.TTL), client.WithRun(o.RunID))
+	o.JobOptions = jobOptions(c)
+	o.BlocksAfterFailure = c.Duration("min-hold") > 0 && !c.Bool("until-success")
 	return o, nil
 }
 

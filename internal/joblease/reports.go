@@ -1,6 +1,9 @@
 package joblease
 
-import "errors"
+import (
+	"context"
+	"errors"
+)
 
 // ErrPaused is part of the cause of a loss if the process was too late for its keepalives.
 var ErrPaused = errors.New("this process was paused")
@@ -11,3 +14,18 @@ const (
 	LogKeepaliveRefused = "lockd: keepalive refused"
 	LogNoNode           = "lockd: no node is available; still trying"
 )
+
+type sessionKey struct{}
+
+// OnSession returns a context with which the Go client calls opened for each session that a call opens. It does so in
+// that call's goroutine, before the session gets a request.
+func OnSession(ctx context.Context, opened func(id string)) context.Context {
+	return context.WithValue(ctx, sessionKey{}, opened)
+}
+
+// ReportSession calls the function of OnSession, if ctx has one.
+func ReportSession(ctx context.Context, id string) {
+	if opened, ok := ctx.Value(sessionKey{}).(func(string)); ok {
+		opened(id)
+	}
+}

@@ -31,7 +31,7 @@ func commands() map[string]command {
 	return map[string]command{
 		"exits": counted(2, exits), "waitfor": counted(1, waitfor), "leader": counted(1, leader), "node": counted(2, node),
 		"start": counted(2, start), "close": counted(1, closeInput), "signal": counted(2, signal), "ends": counted(2, ends),
-		"needs": counted(1, needs),
+		"needs": counted(1, needs), "crash": counted(1, crash),
 	}
 }
 

@@ -22,6 +22,8 @@
 //	                         PROC.out and PROC.err and an open stdin
 //	close PROC               close its stdin
 //	signal PROC SIGNAL       send it a signal, such as TERM
+//	crash PROC               kill that lockctl and its supervisor, as if their machine
+//	                         had died; it needs pkill
 //	ends PROC N              wait for its end, and expect exit code N, which is
 //	                         128+n after signal n
 //	waitfor PROGRAM ARG...   run it again and again until it succeeds

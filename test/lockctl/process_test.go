@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"syscall"
 	"time"
 
@@ -65,6 +66,14 @@ func closeInput(ts *testscript.TestScript, args []string) {
 
 func signal(ts *testscript.TestScript, args []string) {
 	ts.Check(find(ts, args[0]).cmd.Process.Signal(signalNumber(ts, args[1])))
+}
+
+// crash kills a lockctl and its supervisor, so that neither tells the cluster.
+func crash(ts *testscript.TestScript, args []string) {
+	lockctl := find(ts, args[0]).cmd.Process
+	ts.Check(lockctl.Signal(syscall.SIGSTOP))
+	ts.Check(exec.Command("pkill", "-KILL", "-P", strconv.Itoa(lockctl.Pid)).Run())
+	ts.Check(lockctl.Kill())
 }
 
 func ends(ts *testscript.TestScript, args []string) {

@@ -43,7 +43,7 @@ var sshChecks = map[string][]step{
 		lockctl run a -- lockctl ssh web1 'test -e ~/cleaned' 2>next; echo $?; grep -c 'ssh exited' next`, "0\n1"),
 
 	"one warning of a daemon": shellCheck(`
-		lockctl run a b -- lockctl ssh web1 'sleep 60 >/dev/null 2>&1 & echo $!' >pid && kill $(cat pid)`,
+		lockctl run a b -- lockctl ssh web1 'setsid sleep 60 >/dev/null 2>&1 & echo $!' >pid && kill $(cat pid)`,
 		"lockctl: warning: the command left … service manager …"),
 
 	"refusals": shellCheck(`

@@ -5,12 +5,14 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
 	"syscall"
 
+	"lockd/api"
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/exit"
 )
@@ -32,6 +34,17 @@ func (c *Cluster) Files() map[string]*string {
 	return map[string]*string{
 		"credentials": &c.Credentials, "token-file": &c.TokenFile, "cacert": &c.CACert,
 		"client-cert": &c.ClientCert, "client-key": &c.ClientKey,
+	}
+}
+
+// Config returns the configuration of a lockctl that sends a few requests to c.
+func (c *Cluster) Config() client.Config {
+	return client.Config{
+		Addrs: c.Addrs, Credentials: c.Credentials, TokenFile: c.TokenFile,
+		CACert: c.CACert, ClientCert: c.ClientCert, ClientKey: c.ClientKey,
+		Logger:    slog.New(slog.DiscardHandler),
+		Name:      api.AgentLockctl, // whatever the program's file is called
+		PlainHTTP: true,             // a WebSocket does not pay for a few requests
 	}
 }
 

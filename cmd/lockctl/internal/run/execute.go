@@ -39,6 +39,11 @@ type execution struct {
 	cluster   *client.Client
 	guard     *client.Guard
 	grantedAt time.Time
+	// path is the program that Command[0] names.
+	path string
+	// connection is that of cluster, and session the last one that it has opened.
+	connection lockenv.Cluster
+	session    string
 	// parent is nil without --with-parent.
 	parent *supervise.Caller
 	// mustExpire says that the session must not be closed: lockctl has waited long enough, or a failure may not
@@ -94,8 +99,11 @@ func (x *execution) sshOutput() *os.File {
 
 func (x *execution) lockAndRun(ctx context.Context) error {
 	go x.Env.OuterRuns() // it reads the environments of all processes above, once
+	if err := x.findCommand(); err != nil {
+		return x.recordFailedStart(ctx, err)
+	}
 	var err error
-	x.cluster, err = x.Connect(func(config *client.Config) {
+	x.cluster, x.connection, err = x.Connect(func(config *client.Config) {
 		config.Name = x.program() // others see who works under the lock
 		config.TTL = x.TTL
 		config.Margin = x.margin()
@@ -120,7 +128,10 @@ func (x *execution) lockAndRun(ctx context.Context) error {
 	process, err := supervise.Prepare(supervise.Files(x.Stdin, x.Out.Stdout, x.Out.Stderr), file)
 	if err == nil {
 		defer process.Close()
-		x.guard, err = x.acquire(process.WhileWaiting(ctx))
+		x.guard, err = x.acquire(joblease.OnSession(process.WhileWaiting(ctx), func(id string) {
+			x.session = id
+			process.SetWill(x.will(""))
+		}))
 	}
 	x.grantedAt = time.Now()
 	if waitForHints(); err != nil {
@@ -189,11 +200,13 @@ func (x *execution) runLocked(ctx context.Context, process *supervise.Process) e
 		x.sayLoss(x.Command[0]+" was not started, because the lock was already lost", cause, "")
 		return exit.Silent(exit.Lost)
 	}
+	if supervise.IsCommandError(err) {
+		err = advice.CannotStart(err)
+		x.release(ctx, failedStart(ctx, err))
+		return err
+	}
 	if err != nil {
 		x.abandon(ctx)
-		if supervise.IsCommandError(err) {
-			return advice.CannotStart(err)
-		}
 		return err
 	}
 	x.status.PID = process.PID()
@@ -307,8 +320,9 @@ func (x *execution) processConfig() supervise.Config {
 	variables = append(variables, x.Env.LocksVariable(held...))
 	variables = append(variables, x.Env.LabelVariables(labels, x.Where != nil)...)
 	config := supervise.Config{
-		Path: x.Path, Args: x.Command, Env: x.Env.With(variables), Caller: x.parent,
+		Path: x.path, Args: x.Command, Env: x.Env.With(variables), Caller: x.parent,
 		Policy: x.Policy, Say: x.Out.Say, Holds: "the lock", Verbose: x.isVerbose(),
+		Will: x.will(x.program() + " was stopped, because lockctl was killed"),
 	}
 	if !x.ContinueWhenLost {
 		config.TimeLeft = func() time.Duration { return x.guard.Lease() - joblease.KillMargin(x.TTL) }

@@ -52,5 +52,5 @@ func (x *execution) runInside(held []lockenv.OuterLock) error {
 	if len(slots) > 0 || x.hasSlots() {
 		variables = append(variables, lockenv.SlotVariable(names, slots))
 	}
-	return advice.CannotStart(syscall.Exec(x.Path, x.Command, x.Env.With(variables)))
+	return advice.CannotStart(syscall.Exec(x.path, x.Command, x.Env.With(variables)))
 }

@@ -24,11 +24,10 @@ type Options struct {
 	Want api.LockWant
 	// Limit and AnyOf are --limit and --any, or zero.
 	Limit, AnyOf uint32
-	// ClientOptions are those of the acquire, except for the wait.
-	ClientOptions []client.Option
-	// Path is the program that Command[0] names.
-	Path    string
-	Command []string
+	// NameOptions say what to lock, and as which run. JobOptions are the other options of the acquire, except for
+	// the wait.
+	NameOptions, JobOptions []client.Option
+	Command                 []string
 	supervise.Policy
 
 	RunID, Reason, Flock, StatusFile                           string
@@ -37,11 +36,13 @@ type Options struct {
 	ExitCodeIfOccupied                                         int
 	// HasOwnTimeout says that the user has chosen Timeout.
 	HasOwnTimeout bool
-	// Where is nil unless ClientOptions select resources below the one name, with these conditions.
+	// Where is nil unless NameOptions select resources below the one name, with these conditions.
 	Where []string
-	// IsHotfix says that ClientOptions contain --through.
+	// IsHotfix says that NameOptions contain --through.
 	IsHotfix bool
-	// KeepOnFailure is also among ClientOptions. KeepOn is empty if every failure counts for it.
+	// BlocksAfterFailure says that JobOptions contain --min-hold without --until-success.
+	BlocksAfterFailure bool
+	// KeepOnFailure is also among JobOptions. KeepOn is empty if every failure counts for it.
 	KeepOnFailure time.Duration
 	KeepOn        []int
 }
@@ -52,8 +53,8 @@ type Host struct {
 	Stdin io.Reader
 	Out   *render.Printer
 	Env   lockenv.Env
-	// Connect returns a client whose configuration change has adapted. Execute closes it.
-	Connect func(change func(*client.Config)) (*client.Client, error)
+	// Connect returns a client whose configuration change has adapted, and its cluster. Execute closes the client.
+	Connect func(change func(*client.Config)) (*client.Client, lockenv.Cluster, error)
 	// WithTimeout bounds a command to the cluster that may stand in the queue for wait.
 	WithTimeout func(ctx context.Context, wait time.Duration) (context.Context, context.CancelFunc)
 	// AfterRelease is for work that no waiter should pay for. It is called only if the lock was granted.

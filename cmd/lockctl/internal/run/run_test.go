@@ -28,8 +28,10 @@ func refusal(t *testing.T, o *Options) (code int, status statusFile) {
 		Out: &render.Printer{Stderr: t.Output()},
 		// An empty line, unlike an empty value, hides a "lockctl run" around the tests.
 		Env: lockenv.Env{lockenv.OuterRuns + "=\n"},
-		Connect: func(func(*client.Config)) (*client.Client, error) {
-			return client.New(client.Config{Addrs: []string{"unix:" + filepath.Join(t.TempDir(), "none")}})
+		Connect: func(func(*client.Config)) (*client.Client, lockenv.Cluster, error) {
+			none := lockenv.Cluster{Addrs: []string{"unix:" + filepath.Join(t.TempDir(), "none")}}
+			cluster, err := client.New(none.Config())
+			return cluster, none, err
 		},
 	}, o))
 	text, err := os.ReadFile(o.StatusFile)

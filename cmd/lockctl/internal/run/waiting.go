@@ -27,7 +27,7 @@ func (x *execution) acquire(ctx context.Context) (*client.Guard, error) {
 	}
 	outer := x.Env.OuterRun(x.RunID)
 	x.isNested = outer != ""
-	options := append(slices.Clone(x.ClientOptions), client.OwnSession(), client.NestedIn(outer))
+	options := append(slices.Concat(x.NameOptions, x.JobOptions), client.OwnSession(), client.NestedIn(outer))
 	if !x.waitUntil.IsZero() {
 		wait := max(time.Until(x.waitUntil), 0)
 		options = append(options, client.Wait(wait))

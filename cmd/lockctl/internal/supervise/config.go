@@ -14,13 +14,15 @@ type Config struct {
 	// TimeLeft returns how long the job may still run before it must get SIGKILL. If it is nil, the job
 	// has no deadline.
 	TimeLeft func() time.Duration
+	// Will replaces that of SetWill when the command starts.
+	Will []byte
 	// Caller must still be there when the command starts. It may be nil.
 	Caller *Caller
 	// Say tells the user what is killed, what goes on and what the job waits for.
 	Say func(format string, args ...any)
 	// Holds is what keeps the next job waiting, such as "the lock", for those messages.
 	Holds string
-	// Verbose also says what a successful job waits for.
+	// Verbose also says what a successful job waits for with WaitAll.
 	Verbose bool
 }
 
@@ -32,7 +34,7 @@ type Policy struct {
 	// Mixed has signals go to the command alone, which must pass them on. Its children get StopSignal when it
 	// has exited.
 	Mixed bool
-	// WaitAll lets the job last until its last process has exited.
+	// WaitAll lets the job last until its last process has exited, even a daemon, and even after a failure.
 	WaitAll bool
 }
 
@@ -40,7 +42,7 @@ type Policy struct {
 type Outcome struct {
 	// Status is the command's, or that of a signal which cut the job short afterwards.
 	Status syscall.WaitStatus
-	// EndedAt is when the last process exited, or the command if others go on, in terms of uptime.
+	// EndedAt is when the last process other than a daemon exited, in terms of uptime.
 	EndedAt time.Duration
 	// Cancelled says that the job got TERM, INT, QUIT or a hang-up. It may have exited with 0 before its work was done.
 	Cancelled bool

@@ -20,11 +20,19 @@ func LostVariable(name string) string {
 }
 
 var variablesAbove = sync.OnceValue(func() (all []string) {
-	for p, found := lookUp(os.Getppid()); found; p, found = lookUp(p.parent) {
+	for _, p := range ancestors() {
 		all = append(all, p.environment()...)
 	}
 	return all
 })
+
+// ancestors returns the processes above this one, as far as the system shows them. Its parent comes first.
+func ancestors() (all []process) {
+	for p, found := lookUp(os.Getppid()); found; p, found = lookUp(p.parent) {
+		all = append(all, p)
+	}
+	return all
+}
 
 func (p process) environment() []string {
 	text, _ := os.ReadFile(environmentOf(p)) // only root can read that of another user

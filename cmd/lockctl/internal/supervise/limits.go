@@ -25,6 +25,8 @@ const (
 	settleTime = time.Second
 	// drainTime is how long the reader of a pipe may take to exit after the workers of a failed command.
 	drainTime = 3 * time.Second
+	// noticeDelay is how long the workers of a successful command may take before they are named.
+	noticeDelay = time.Second
 	// callerInterval is how often a Caller is checked.
 	callerInterval = 200 * time.Millisecond
 	// killTimeout is how long processes may take to end after SIGKILL, such as one in
@@ -40,6 +42,8 @@ const (
 	maxPause = 50 * time.Millisecond
 	// maxQueuedStatuses is how many children can be reaped while the supervisor is busy.
 	maxQueuedStatuses = 1024
+	// maxOrphanExits is how many exits of orphans are remembered before those without a session are dropped.
+	maxOrphanExits = 1024
 	// maxNames is how many processes a message names.
 	maxNames = 10
 )

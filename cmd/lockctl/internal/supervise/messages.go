@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// launch is the first message to the supervisor: what to run.
+// launch is the first message to the supervisor: what to run. One without Path only replaces Will, and another follows.
 type launch struct {
+	Will      []byte
 	Path      string
 	Args, Env []string
 	Policy    Policy
@@ -48,6 +49,8 @@ const (
 	orderAbort
 	// orderProbed is the response to reportProbe.
 	orderProbed
+	// orderStay dismisses a supervisor that has reported MustStay.
+	orderStay
 )
 
 // report is every later message from the supervisor.
@@ -57,6 +60,8 @@ type report struct {
 	Processes string
 	// Outcome is what is known so far.
 	Outcome Outcome
+	// MustStay, in reportDetached, says that the supervisor must stay the parent of these daemons.
+	MustStay bool
 }
 
 type reportKind int
@@ -66,9 +71,9 @@ const (
 	reportExited reportKind = iota + 1
 	// reportRefused names processes that may not be sent a forwarded signal.
 	reportRefused
-	// reportWaiting names the processes for which Policy.WaitAll waits.
+	// reportWaiting names the processes for which the job waits after the command has exited.
 	reportWaiting
-	// reportDetached names the processes that may go on after the job.
+	// reportDetached names the daemons that may keep running after the job.
 	reportDetached
 	// reportStopping names the processes that a cancelled command has left.
 	reportStopping

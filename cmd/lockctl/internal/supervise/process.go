@@ -47,8 +47,9 @@ type Process struct {
 
 	// outcome is that of the last report. It is set before done is closed.
 	outcome atomic.Pointer[Outcome]
-	// rest is set before done is closed, too.
-	rest string
+	// rest and mustStay are set before done is closed, too. They are those of reportDetached.
+	rest     string
+	mustStay bool
 	// done is closed when the job is detached or finished, and finished when no process is left.
 	done, finished chan struct{}
 	// stuck is closed after survivors was set, which names the processes that SIGKILL does not stop.
@@ -100,6 +101,9 @@ func (p *Process) WhileWaiting(ctx context.Context) context.Context {
 	context.AfterFunc(p.cancelled, func() { cancel(context.Cause(p.cancelled)) })
 	return ctx
 }
+
+// SetWill tells the supervisor what to return from RunSupervisor if this process is killed. Call it only before Start.
+func (p *Process) SetWill(will []byte) { p.link.send(launch{Will: will}) }
 
 // noteSupervisorStatus cancels p.cancelled if the supervisor has died of a signal, or has exited with its code.
 func (p *Process) noteSupervisorStatus(status syscall.WaitStatus) {
@@ -198,14 +202,14 @@ func (p *Process) launch() error {
 
 func (p *Process) sendLaunch() (launched, error) {
 	c := p.config
-	p.link.send(launch{Path: c.Path, Args: c.Args, Env: c.Env, Policy: c.Policy, Deadline: p.deadline()})
+	p.link.send(launch{Will: c.Will, Path: c.Path, Args: c.Args, Env: c.Env, Policy: c.Policy, Deadline: p.deadline()})
 	return receive[launched](p.link)
 }
 
 // PID returns the command's process id.
 func (p *Process) PID() int { return p.command.PID }
 
-// Done is closed when the job is over: the command has exited, and what still runs may go on.
+// Done is closed when the job is over: the command has exited, and at most daemons are left.
 func (p *Process) Done() <-chan struct{} { return p.done }
 
 // Outcome waits until the job is over, and returns how that came about.
@@ -238,18 +242,28 @@ func (p *Process) Abort(within time.Duration) (survivors string) {
 	return p.survivors
 }
 
-// Dismiss ends the supervisor, but none of the processes that the command has left.
+// Dismiss ends the supervision, but none of the processes that the command has left.
 func (p *Process) Dismiss() {
 	p.closing.Store(true)
-	_ = p.supervisor.Kill() // it may have ended
+	if p.supervisorStays() {
+		p.link.send(order{Kind: orderStay})
+	} else {
+		_ = p.supervisor.Kill() // it may have ended
+	}
 }
 
-// Close is Dismiss, and waits for the end of the supervisor.
+// Close is Dismiss, and waits for the end of the supervisor, unless that stays for the job's daemons.
 func (p *Process) Close() {
-	p.Dismiss()
-	<-p.supervisorEnded
-	_ = p.socket.Close() // receiveReports may have closed it
+	if !p.closing.Load() {
+		p.Dismiss()
+	}
+	if !p.supervisorStays() {
+		<-p.supervisorEnded
+	}
+	_ = p.socket.Close() // nothing was left to send
 }
+
+func (p *Process) supervisorStays() bool { return isClosed(p.done) && p.mustStay }
 
 // sendOrders tells the supervisor of signals and renewals for as long as it runs.
 func (p *Process) sendOrders() {

@@ -21,7 +21,7 @@ import (
 // TestMain lets the test binary be the supervisor, too.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 2 && os.Args[1] == SupervisorCommand {
-		if err := RunSupervisor(os.Args[2:]); err != nil {
+		if _, err := RunSupervisor(os.Args[2:]); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 		}
 		os.Exit(0)

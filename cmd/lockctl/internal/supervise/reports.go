@@ -9,7 +9,6 @@ import (
 
 // receiveReports handles the supervisor's reports until no process is left or the supervisor has exited.
 func (p *Process) receiveReports() {
-	defer p.socket.Close() // the supervisor then exits
 	for !isClosed(p.finished) {
 		r, err := receive[report](p.link)
 		if err != nil {
@@ -33,15 +32,19 @@ func (p *Process) handle(r report) {
 	case reportRefused:
 		say("these do not get the signal, because they belong to another user: %s. Stop them as that user", r.Processes)
 	case reportWaiting:
-		if code != 0 || p.config.Verbose {
-			say("%s exited with %d. lockctl keeps %s until these have exited: %s", program, code, p.config.Holds, r.Processes)
+		const text = "%s exited with %d. lockctl keeps %s until these have exited: %s"
+		switch {
+		case !p.config.WaitAll:
+			say(text+". To leave a daemon running, start it with setsid -f", program, code, p.config.Holds, r.Processes)
+		case code != 0 || p.config.Verbose:
+			say(text, program, code, p.config.Holds, r.Processes)
 		}
 	case reportStopping:
 		say("%s was cancelled; stopping its remaining processes: %s", program, r.Processes)
 	case reportClearing:
 		say("%s exited with %d; stopping its remaining processes: %s", program, code, r.Processes)
 	case reportDetached:
-		p.rest = r.Processes
+		p.rest, p.mustStay = r.Processes, r.MustStay
 		close(p.done)
 	case reportKilled:
 		if r.Outcome.Overdue || p.aborted.Load() {

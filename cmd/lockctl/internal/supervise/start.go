@@ -20,24 +20,27 @@ const (
 	supervisorProgram = "lockd-supervisor"
 	// supervisorName is what ps shows on Linux, where a name has at most 15 bytes.
 	supervisorName = "lockd-supervise"
+	// daemonParentName replaces it in a supervisor that stays for the daemons of its job.
+	daemonParentName = "lockd-daemons"
 )
 
 // RunSupervisor is the supervisor process. The arguments are the numbers of its open
 // files: the socket to its parent first, then the files that it keeps open until it exits.
-// It returns when its parent has closed the socket and no process of the job is left. If a signal cancels the job
-// before the command starts, the error has that signal's exit code, which the parent reads.
-func RunSupervisor(args []string) error {
+//
+// If the parent exits without Close, RunSupervisor returns the parent's will, once no process of the job is left. If a
+// signal cancels the job before the command starts, the error has that signal's exit code, which the parent reads.
+func RunSupervisor(args []string) (will []byte, err error) {
 	var files []int
 	for _, arg := range args {
 		fd, err := strconv.Atoi(arg)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		syscall.CloseOnExec(fd)
 		files = append(files, fd)
 	}
 	if len(files) == 0 {
-		return errors.New("only \"lockctl run\" can start it")
+		return nil, errors.New("only \"lockctl run\" can start it")
 	}
 	s := newSupervisor(newLink(os.NewFile(uintptr(files[0]), "socket")))
 	Survive(syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU, syscall.SIGPIPE)
@@ -45,18 +48,25 @@ func RunSupervisor(args []string) error {
 	adoptOrphans()
 	runtime.LockOSThread() // the command ends with this thread: see commandAttributes
 	setName(supervisorName)
-	if ok, err := s.awaitLaunch(); !ok {
-		return err
+	switch ok, err := s.awaitLaunch(); {
+	case err != nil:
+		return nil, err
+	case !ok:
+		return s.Will, nil
 	}
 	if err := s.start(); err != nil {
 		errno, _ := errors.AsType[syscall.Errno](err) // else it is 0
 		s.parent.send(launched{Errno: errno})
-		return nil
+		return nil, nil
 	}
 	go s.reapChildren(s.statuses)
 	go s.receiveOrders(s.orders)
 	s.run()
-	return nil
+	if s.isDismissed {
+		s.stayForDaemons(files[1:])
+		return nil, nil
+	}
+	return s.Will, nil
 }
 
 // awaitLaunch reports whether the command may start. CI runners signal one process at a time and wait for its exit,
@@ -89,9 +99,13 @@ func cancellationBy(signals ...syscall.Signal) error {
 // to start than a lease lasts. It returns false if the parent has exited.
 func (s *supervisor) receiveLaunch() bool {
 	for {
-		var err error
-		if s.launch, err = receive[launch](s.parent); err != nil {
+		next, err := receive[launch](s.parent)
+		if err != nil {
 			return false
+		}
+		s.launch = next
+		if s.Path == "" {
+			continue
 		}
 		if timeUntil(s.Deadline) > 0 {
 			return true
@@ -142,7 +156,12 @@ func (s *supervisor) noteEarlySignals() {
 
 func (s *supervisor) reapChildren(statuses chan<- childStatus) {
 	defer close(statuses)
-	reap(func(c childStatus) { statuses <- c })
+	reap(func(c childStatus) {
+		if c.status.Exited() && c.status.ExitStatus() == 0 {
+			s.orphans.add(c.pid) // at once, because a list may already miss the process
+		}
+		statuses <- c
+	})
 }
 
 func (s *supervisor) receiveOrders(orders chan<- order) {

@@ -33,7 +33,7 @@ var transitions = map[event]map[state]state{
 	commandExited: {running: deciding},
 	jobCancelled:  {deciding: stopping, waiting: stopping, clearing: stopping},
 	commandFailed: {deciding: clearing},
-	restMayStay:   {deciding: detached, clearing: detached},
+	restMayStay:   {waiting: detached, clearing: detached},
 	restIsWork:    {deciding: waiting},
 	stopOrdered:   {running: stopping, deciding: stopping, waiting: stopping, clearing: stopping, detached: stopping},
 	timeIsUp: {

@@ -36,7 +36,9 @@ type supervisor struct {
 	asked   stopRequests
 	history signalHistory
 	killer  killer
-	// workerStop is for the state clearing.
+	orphans orphanExits
+	// workerWait is for the state waiting, and workerStop for the state clearing.
+	workerWait workerWait
 	workerStop workerStop
 
 	// state changes only in handle.
@@ -46,6 +48,8 @@ type supervisor struct {
 	isEmpty bool
 	// isAborted says that the job has lost its right to run, so nothing delays the stop signal.
 	isAborted bool
+	// isDismissed says that the parent has sent orderStay.
+	isDismissed bool
 	// killAt is when a stop turns to SIGKILL, or 0 before a stop.
 	killAt time.Duration
 	// lateSince is when the deadline was first seen to be over, or 0.
@@ -60,13 +64,13 @@ func newSupervisor(parent link) *supervisor {
 		callerSession: session, inheritsNohup: signal.Ignored(syscall.SIGHUP),
 		parent: parent, orders: make(chan order), statuses: make(chan childStatus, maxQueuedStatuses),
 		callerGroup: syscall.Getpgrp(), relay: newRelay(), asked: make(stopRequests), state: running,
-		history: signalHistory{interrupted: make(stopRequests)},
+		history: signalHistory{interrupted: make(stopRequests)}, orphans: orphanExits{pids: make(map[int]bool)},
 	}
 }
 
-// run returns when the parent has gone and no process is left.
+// run returns when the parent has gone and no process is left, or after orderStay.
 func (s *supervisor) run() {
-	for {
+	for !s.isDismissed {
 		s.act()
 		if s.state == finished && s.orders == nil {
 			return
@@ -100,12 +104,20 @@ func (s *supervisor) handle(e event) {
 	case deciding:
 		s.relay.awaitStragglers()
 	case waiting:
-		s.report(reportWaiting, describe(s.tree.list()))
+		s.workerWait.since = uptime()
+		if s.Policy.WaitAll {
+			s.report(reportWaiting, describe(s.tree.list()))
+		}
 	case clearing:
 		s.workerStop.settleUntil = uptime() + settleTime
 	case detached:
 		s.dismissWitness()
-		s.report(reportDetached, describe(s.tree.list()))
+		s.outcome.EndedAt = s.lastStatusAt
+		daemons := s.tree.list()
+		s.parent.send(report{
+			Kind: reportDetached, Processes: describe(daemons), Outcome: s.outcome,
+			MustStay: s.mustStayForDaemons(daemons),
+		})
 	case stopping:
 		if e == jobCancelled && !s.isEmpty {
 			s.report(reportStopping, describe(s.tree.list()))
@@ -130,7 +142,7 @@ func (s *supervisor) dismissWitness() {
 }
 
 func (s *supervisor) report(kind reportKind, processes string) {
-	s.parent.send(report{kind, processes, s.outcome})
+	s.parent.send(report{Kind: kind, Processes: processes, Outcome: s.outcome})
 }
 
 func (s *supervisor) obey(o order) {
@@ -148,6 +160,8 @@ func (s *supervisor) obey(o order) {
 	case orderStop:
 		s.relay.awaitStragglers() // a signal to the group may be the reason for the order
 		s.handle(stopOrdered)
+	case orderStay:
+		s.isDismissed = true
 	case orderAbort:
 		s.isAborted = true
 		s.deliverAll(s.relay.takeAll())
@@ -203,6 +217,10 @@ func (s *supervisor) act() {
 		s.handle(s.verdict())
 	}
 	switch s.state {
+	case waiting:
+		if s.sparesDaemons() {
+			s.awaitWorkers()
+		}
 	case clearing:
 		drainClosedPipes()
 		s.clearWorkers()
@@ -213,6 +231,9 @@ func (s *supervisor) act() {
 		s.killAgain()
 	}
 }
+
+// sparesDaemons reports whether the state waiting may end while processes are left.
+func (s *supervisor) sparesDaemons() bool { return !s.Policy.WaitAll && !s.isEmpty }
 
 // probeParent asks whether the parent got a TERM, unless the kernel has yet to deliver one.
 func (s *supervisor) probeParent() {
@@ -271,6 +292,10 @@ func (s *supervisor) pause() time.Duration {
 		return pause
 	case killing:
 		return min(pause, s.killer.pause())
+	case waiting:
+		if s.sparesDaemons() {
+			pause = min(pause, s.workerWait.lookAt-uptime())
+		}
 	case clearing, stopping:
 		pause = min(pause, maxPause)
 	}

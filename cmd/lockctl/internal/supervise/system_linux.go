@@ -3,8 +3,10 @@
 package supervise
 
 import (
+	"errors"
 	"os"
 	"os/exec"
+	"runtime"
 	"strconv"
 	"strings"
 	"sync"
@@ -20,6 +22,23 @@ const adopts = true
 // commandAttributes lets the kernel kill the command when the thread that starts it ends.
 func commandAttributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+}
+
+// TryStart returns the error with which the kernel refuses to execute path, as for a script whose interpreter is
+// missing. The program does not run: a traced process stops before its first instruction. TryStart returns nil if this
+// process may not trace.
+func TryStart(path string) error {
+	runtime.LockOSThread() // the tracer is a thread
+	defer runtime.UnlockOSThread()
+	traced := &syscall.SysProcAttr{Ptrace: true, Pdeathsig: syscall.SIGKILL}
+	pid, err := syscall.ForkExec(path, []string{path}, &syscall.ProcAttr{Sys: traced})
+	if errors.Is(err, syscall.ENOENT) || errors.Is(err, syscall.ENOEXEC) {
+		return &os.PathError{Op: "start", Path: path, Err: err}
+	}
+	if err == nil {
+		_ = syscall.Kill(pid, syscall.SIGKILL) // it is a child, and Prepare's reaper collects it
+	}
+	return nil
 }
 
 // ownProgram is this program, even if an upgrade has replaced its file. Without /proc

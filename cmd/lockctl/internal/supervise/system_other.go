@@ -28,6 +28,9 @@ func ownProgram() (string, error) { return os.Executable() }
 // and that advances while the machine is suspended.
 func uptime() time.Duration { return time.Duration(time.Now().UnixNano()) }
 
+// TryStart finds out nothing on these systems.
+func TryStart(string) error { return nil }
+
 func adoptOrphans() {}
 
 func setName(string) {}

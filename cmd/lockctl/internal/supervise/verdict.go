@@ -57,12 +57,10 @@ func (s *supervisor) verdict() event {
 	switch {
 	case s.history.gotTermination, s.outcome.Status.Signaled(), failedAfterSignal, s.leftInterruptedWork():
 		return jobCancelled
-	case s.Policy.WaitAll:
-		return restIsWork
-	case code != 0:
+	case code != 0 && !s.Policy.WaitAll:
 		return commandFailed
 	}
-	return restMayStay
+	return restIsWork
 }
 
 // leftInterruptedWork reports whether a process that was running at an INT or QUIT has outlived the command.

@@ -2,18 +2,50 @@ package supervise
 
 import (
 	"errors"
-	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
-// This file stops the workers of a command that has failed, and spares its daemons. See DESIGN.md.
+// This file waits for the workers of a command that has succeeded, and stops those of one that has failed.
+
+// workerWait is the progress of the state waiting. Its times are uptimes.
+type workerWait struct {
+	// since is when the wait began, lookedAt when the processes were last listed, and lookAt when that is due again.
+	since, lookedAt, lookAt time.Duration
+	// isReported says that the parent has been told of the wait.
+	isReported bool
+	// wasClear says that the last list had only daemons. One list may miss a process that forks and exits.
+	wasClear bool
+}
+
+// awaitWorkers does one round of the state waiting. The last worker to exit is always a child, but a worker may also
+// become a daemon, which nothing announces.
+func (s *supervisor) awaitWorkers() {
+	wait, now := &s.workerWait, uptime()
+	hasChildChanged := s.lastStatusAt >= wait.lookedAt
+	if now < wait.lookAt && !hasChildChanged {
+		return
+	}
+	all := s.tree.list()
+	workers, readers := s.sortRest(all)
+	workers = append(workers, readers...)
+	isRestUnknown := len(all) == 0 && s.tree.group == 0
+	isClear := len(workers) == 0 && !isRestUnknown
+	if isClear && wait.wasClear && s.relay.isIdle() { // a signal to the group may have killed the workers
+		s.handle(restMayStay)
+	}
+	wait.wasClear, wait.lookedAt, wait.lookAt = isClear, now, now
+	if isClear {
+		return
+	}
+	waited := now - wait.since
+	wait.lookAt += min(waited, wakeInterval)
+	if waited >= noticeDelay && !wait.isReported {
+		wait.isReported = true
+		s.report(reportWaiting, describe(workers))
+	}
+}
 
 // workerStop is the progress of the state clearing. Its times are uptimes, and 0 until they are known.
 type workerStop struct {
@@ -98,75 +130,4 @@ func (s *supervisor) killWorkers(workers []process) {
 		s.workerStop.hasKilled = true
 		s.report(reportKilled, describe(killed))
 	}
-}
-
-// sortRest returns the processes that belong to no daemon. A reader has a pipe as its stdin, as tee does, and exits by
-// itself after the workers. A process belongs to a daemon if it descends from one, or reads its output. In all,
-// parents must come before their children.
-func (s *supervisor) sortRest(all []process) (workers, readers []process) {
-	daemons, daemonOutputs := make(map[int]bool), make(map[string]bool)
-	for known := -1; known < len(daemons); {
-		known = len(daemons)
-		for _, p := range all {
-			if daemons[p.pid] {
-				continue
-			}
-			if daemons[p.parent] || s.isDaemon(p) || daemonOutputs[p.pipeAt(0)] {
-				daemons[p.pid] = true
-				for _, pipe := range p.outputPipes() {
-					daemonOutputs[pipe] = true
-				}
-			}
-		}
-	}
-	jobInput := process{pid: os.Getpid()}.pipeAt(0)
-	isReader := make(map[int]bool)
-	for _, p := range all {
-		input := p.pipeAt(0)
-		switch {
-		case daemons[p.pid]:
-		case isReader[p.parent], input != "" && input != jobInput:
-			isReader[p.pid] = true
-			readers = append(readers, p)
-		default:
-			workers = append(workers, p)
-		}
-	}
-	return workers, readers
-}
-
-// isDaemon reports whether p runs under setsid or nohup. A nested supervisor has its own session, too.
-func (s *supervisor) isDaemon(p process) bool {
-	if p.pid < 0 || p.isSupervisor() {
-		return false
-	}
-	session, err := unix.Getsid(p.pid)
-	if err == nil && session != s.callerSession && session != s.tree.first {
-		return true
-	}
-	if p.ignores(syscall.SIGHUP) && !s.inheritsNohup {
-		return true
-	}
-	// Node.js and many servers handle HUP in spite of nohup. bash and zsh record the program that they have started.
-	return HasProc() && namesNohup(p.environment()) && !namesNohup(s.Env)
-}
-
-func namesNohup(environment []string) bool {
-	return slices.ContainsFunc(environment, func(variable string) bool {
-		program, found := strings.CutPrefix(variable, "_=")
-		return found && filepath.Base(program) == "nohup"
-	})
-}
-
-// pipeAt identifies the pipe that p has open as fd. It returns "" for any other file, or if the system does not tell.
-func (p process) pipeAt(fd int) string {
-	target, _ := os.Readlink(fmt.Sprintf("/proc/%d/fd/%d", p.pid, fd))
-	if !HasProc() || !strings.HasPrefix(target, "pipe:") {
-		return ""
-	}
-	return target
-}
-
-func (p process) outputPipes() []string {
-	return slices.DeleteFunc([]string{p.pipeAt(1), p.pipeAt(2)}, func(pipe string) bool { return pipe == "" })
 }
