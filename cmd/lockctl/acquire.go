@@ -178,6 +178,9 @@ func attributesOf(c *cli.Context) api.Attributes {
 // maxHoldFor is the cluster's limit for --for and --keep-on-failure.
 const maxHoldFor = 365 * 24 * time.Hour
 
+// maxMinHold is the cluster's limit for --min-hold.
+const maxMinHold = 24 * time.Hour
+
 // maxWait is the cluster's limit for --wait.
 const maxWait = 366 * 24 * time.Hour
 

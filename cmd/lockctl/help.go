@@ -12,7 +12,7 @@ const usage = `lockctl COMMAND [flags] [arguments]
 
 lockctl run prod/shop -- ./deploy                          # deploy, one job at a time
 lockctl run --limit 3 builds -- ./build                    # run at most three at a time
-lockctl run -n -E 0 --min-hold 5m --until-success job -- ./report   # run a cron job on one machine only
+lockctl run --once 5m job -- ./report                      # run a cron job on one machine only
 lockctl hold lab/pixel --for 2h --reason debugging         # reserve a device
 lockctl release lab/pixel                                  # give it back
 lockctl freeze prod --until "Mon 08:00" --reason weekend   # stop new jobs on prod and below

@@ -27,7 +27,7 @@ lockctl run prod/db -- ./migrate.sh    # wait for the lock, run the command, rel
 lockctl run -n jobs/backup -- backup   # do not wait: exit with 75 if the lock is taken`
 
 var runFlagGroups = []cmdline.FlagGroup{
-	{Title: "COMMON OPTIONS", Names: "nonblock wait reason conflict-exit-code"},
+	{Title: "COMMON OPTIONS", Names: "nonblock wait once reason conflict-exit-code"},
 	{Title: "WHAT TO LOCK", Names: "shared exclusive tree limit any where select key flock inside"},
 	{Title: "THE QUEUE", Names: "latest build-number first through"},
 	{Title: "HOW LONG THE LOCK LASTS", Names: "ttl min-hold until-success keep-on-failure keep-on run-id wait-all"},
@@ -40,7 +40,7 @@ const runSummary = `CMD finds LOCKD_REF, LOCKD_FENCE (the fencing token) and LOC
 If the lock is lost, lockctl stops CMD and what it has started, and exits with 79.
 Your shell handles >, | and && outside the lock: put them inside sh -c '...'.
 For a cron job that one of several machines must run, let cron try more than once a night:
-  lockctl run -n -E 0 --min-hold 12h --until-success jobs/backup -- backup
+  lockctl run --once 12h jobs/backup -- backup
 To let a script lock itself, begin it with this line, with your own shell in place of bash:
   [ "${LOCKED-}" != "$0" ] && exec env LOCKED="$0" \
     lockctl run --inside prod/db -- bash "-${-%[cs]*}" "$0" "$@"; unset LOCKED
@@ -112,7 +112,7 @@ give an interactive program a --ttl of twice as long as you may be away.
 
   lockctl run prod/db -- ./migrate.sh
   lockctl run -n --reason nightly jobs/backup -- backup --full || exit
-  lockctl run -n -E 0 --min-hold 12h --until-success jobs/backup -- sh -c 'dump >db.new && mv db.new db.sql'
+  lockctl run --once 12h jobs/backup -- sh -c 'dump >db.new && mv db.new db.sql'
   lockctl run --keep-on-failure 4h prod/db -- ./migrate.sh
   lockctl run --through prod --reason INC-7 prod/shop -- ./hotfix.sh
   lockctl run --limit 3 build-slots -- make all
@@ -133,6 +133,7 @@ func (a *app) runCommand() *cli.Command {
 				Usage: "also lock `FILE` with flock(2), against programs that do not know lockd"},
 			&cli.BoolFlag{Name: "inside", Usage: "run CMD under the lock of an outer \"lockctl run\", if that has what CMD needs"},
 			&cli.BoolFlag{Name: "nonblock", Aliases: []string{"n"}, Usage: "do not wait if the lock is occupied"},
+			&cli.DurationFlag{Name: "once", Usage: "for cron: short for -n -E 0 --min-hold `DURATION` --until-success"},
 			&cli.IntFlag{Name: "conflict-exit-code", Aliases: []string{"E"}, Value: exit.Occupied,
 				Usage: "exit with `N` if another run is doing the job or has done it"},
 			&cli.DurationFlag{Name: "max-hold", DefaultText: "never",
@@ -180,6 +181,9 @@ func (a *app) execute(c *cli.Context) error {
 }
 
 func (a *app) runOptions(c *cli.Context) (*run.Options, error) {
+	if err := expandOnce(c); err != nil {
+		return nil, fmt.Errorf("lockctl run: %w", err)
+	}
 	o := &run.Options{
 		Kind: kindOf(c), Names: c.Args().Slice(), Command: a.line.AfterDashes,
 		Want: wantedStrength(c), Limit: limitOf(c), AnyOf: attributesOf(c).Any,
@@ -216,6 +220,35 @@ func (a *app) runOptions(c *cli.Context) (*run.Options, error) {
 	return o, nil
 }
 
+// expandOnce sets the four flags for which --once is short. It refuses a flag that contradicts them.
+func expandOnce(c *cli.Context) error {
+	if !c.IsSet("once") {
+		return nil
+	}
+	const meaning = "--once is short for -n -E 0 --min-hold DURATION --until-success"
+	once := c.Duration("once")
+	if once == 0 || once > maxMinHold {
+		return exit.Usagef("--once %v: choose how long a success counts, up to 24h", once)
+	}
+	for _, name := range []string{"wait", "latest", "shared", "inside"} {
+		if c.IsSet(name) {
+			return exit.Usagef("%s: leave out --%s", meaning, name)
+		}
+	}
+	for _, flag := range [][2]string{
+		{"nonblock", "true"}, {"conflict-exit-code", "0"}, {"min-hold", once.String()}, {"until-success", "true"},
+	} {
+		name, value := flag[0], flag[1]
+		if c.IsSet(name) && c.String(name) != value {
+			return exit.Usagef("%s: leave out --%s", meaning, name)
+		}
+		if err := c.Set(name, value); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func checkRunFlags(c *cli.Context, o *run.Options) error {
 	isKey, shared, minHold := c.Bool("key"), c.Bool("shared"), c.Duration("min-hold")
 	switch {
@@ -228,11 +261,14 @@ func checkRunFlags(c *cli.Context, o *run.Options) error {
 	case isKey && c.IsSet("any"):
 		return exit.Usagef("--any is for references, not for a --key")
 	case o.Inside && (o.Flock != "" || o.StatusFile != "" || minHold > 0 || o.MaxHold > 0 || o.WithParent):
-		return exit.Usagef("--inside cannot be combined with --flock, --status-file, --min-hold, --max-hold or --with-parent: add them to the outer lockctl run")
+		return exit.Usagef("--inside cannot be combined with --flock, --status-file, --min-hold, --max-hold or --with-parent: " +
+			"add them to the outer lockctl run, or leave out --inside")
 	case o.Inside && o.WaitAll:
-		return exit.Usagef("--inside takes no lock that it could keep: add --wait-all to the outer lockctl run")
+		return exit.Usagef("--inside takes no lock that it could keep: " +
+			"add --wait-all to the outer lockctl run, or leave out --inside")
 	case o.Inside && o.KeepOnFailure > 0:
-		return exit.Usagef("--inside takes no lock that it could keep: add --keep-on-failure to the outer lockctl run")
+		return exit.Usagef("--inside takes no lock that it could keep: " +
+			"add --keep-on-failure to the outer lockctl run, or leave out --inside")
 	case c.IsSet("keep-on") && !c.IsSet("keep-on-failure"):
 		return exit.Usagef("--keep-on needs --keep-on-failure DURATION")
 	case c.IsSet("keep-on") && o.KeepOn == nil:
