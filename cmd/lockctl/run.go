@@ -41,9 +41,9 @@ If the lock is lost, lockctl stops CMD and what it has started, and exits with 7
 Your shell handles >, | and && outside the lock: put them inside sh -c '...'.
 For a cron job that one of several machines must run, let cron try more than once a night:
   lockctl run --once 12h jobs/backup -- backup
-To let a script lock itself, begin it with this line, with your own shell in place of bash:
+To let a script lock itself, begin it with this line, in sh, bash or zsh:
   [ "${LOCKED-}" != "$0" ] && exec env LOCKED="$0" \
-    lockctl run --inside prod/db -- bash "-${-%[cs]*}" "$0" "$@"; unset LOCKED
+    lockctl run --inside prod/db -- "${BASH:-${ZSH_NAME:-sh}}" "-${-%[cs]*}" "$0" "$@"; unset LOCKED
 "man lockctl-run", or docs/lockctl/commands.md, has the details and more examples.`
 
 const runDescription = `lockctl waits for the lock, runs CMD and releases the lock when CMD and its background

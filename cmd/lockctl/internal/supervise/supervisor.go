@@ -120,7 +120,7 @@ func (s *supervisor) handle(e event) {
 		})
 	case stopping:
 		if e == jobCancelled && !s.isEmpty {
-			s.report(reportStopping, describe(s.tree.list()))
+			s.reportRest(reportStopping)
 		}
 		s.killWithin(groupDelay + s.Policy.KillAfter) // even if a stream of signals holds askToStop up
 	case killing:
@@ -143,6 +143,13 @@ func (s *supervisor) dismissWitness() {
 
 func (s *supervisor) report(kind reportKind, processes string) {
 	s.parent.send(report{Kind: kind, Processes: processes, Outcome: s.outcome})
+}
+
+// reportRest names the remaining processes, unless they have just exited.
+func (s *supervisor) reportRest(kind reportKind) {
+	if rest := s.tree.list(); len(rest) > 0 {
+		s.report(kind, describe(rest))
+	}
 }
 
 func (s *supervisor) obey(o order) {
