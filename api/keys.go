@@ -62,7 +62,7 @@ type KeyRelease struct {
 	Failed
 	// Close also closes Session, unless that has other holds or requests.
 	Close bool `json:"close,omitzero"`
-	// Success claims that the work has succeeded (rule 29). Nodes of 0.9.0 refuse it.
+	// Success claims that the work has succeeded (rule 29).
 	Success bool `json:"success,omitzero"`
 }
 
@@ -131,7 +131,7 @@ type Check struct {
 
 // Checked is the 200 answer to Check. A stale token is refused as not_held.
 type Checked struct {
-	// Valid is false only if a node of 0.9.0 responds.
+	// Valid is always true.
 	Valid bool `json:"valid"`
 	// Current has the tokens of the first holds of the name. Valid counts for all.
 	Current []uint64 `json:"current"`

@@ -117,7 +117,7 @@ type LockRelease struct {
 	Failed
 	// Close also closes Session, unless that has other holds or requests.
 	Close bool `json:"close,omitzero"`
-	// Success claims that the work has succeeded (rule 29). Nodes of 0.9.0 refuse it.
+	// Success claims that the work has succeeded (rule 29).
 	Success bool `json:"success,omitzero"`
 }
 

@@ -1866,7 +1866,7 @@ paths:
       summary: Sign a browser out
       responses:
         "200":
-          description: The cookie is deleted. From level 6 on, all nodes refuse its copies.
+          description: The cookie is deleted. All nodes refuse its copies.
           headers: *headers
           content:
             application/json:
@@ -2492,7 +2492,6 @@ components:
         failure: {$ref: '#/components/schemas/Failure'}
         to_be_kept: {type: boolean, description: The hold will be kept when it leaves its session}
         stopping_run_id: {$ref: '#/components/schemas/RunId', description: 'The run whose hold was broken. The name is blocked until that run has let go, for 10 s at most (rule 33)'}
-        freeze: {type: boolean, description: 'Only nodes of 0.9.0 send it. Skip this entry, which is not a hold: the accompanying `freezes` describes the freeze'}
     Hold:
       allOf: [{$ref: '#/components/schemas/HoldFields'}]
       properties:
@@ -2919,7 +2918,7 @@ components:
       type: object
       required: [valid, current, highest]
       properties:
-        valid: {type: boolean, description: 'False only from a node of 0.9.0. Later nodes refuse a stale token'}
+        valid: {type: boolean, description: 'Always true, because a stale token is refused'}
         current: {type: array, description: 'The tokens of the first holds of the name. `valid` considers all holds', items: {$ref: '#/components/schemas/Token'}}
         highest: {type: integer, format: int64, minimum: 0}
     NamedHold:
@@ -3058,7 +3057,7 @@ components:
         former: {$ref: '#/components/schemas/TokenLife'}
     TokenLife:
       type: object
-      description: The dates of an API token. A cluster records them from level 6 on.
+      description: The dates of an API token.
       properties:
         created_at: {type: string, format: date-time}
         expires_at: {type: string, format: date-time, description: Absent if the token never expires}

@@ -22,7 +22,7 @@ type User struct {
 	Former TokenLife `json:"former,omitzero"`
 }
 
-// TokenLife holds the dates of an API token. A cluster records them from level 6 on.
+// TokenLife holds the dates of an API token.
 type TokenLife struct {
 	CreatedAt time.Time `json:"created_at,omitzero"`
 	// ExpiresAt is absent if the token never expires.

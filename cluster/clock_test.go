@@ -271,7 +271,7 @@ func TestAStepLongAfterTheStartShortensNothing(t *testing.T) {
 	})
 }
 
-// A leader of 0.9.0 below level 5 steps the clock without a log entry, so the dates stay wrong.
+// The clock is changed without a log entry, so the dates stay wrong.
 func TestTheLastLeadersRemainingTimeOverridesADate(t *testing.T) {
 	withWrongClocks(t, "level 4", 3, func(c clockCluster, wrong time.Duration) {
 		end := c.protect("a", protectionTime)

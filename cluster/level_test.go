@@ -45,11 +45,11 @@ func TestALeaderRaisesALowerLevelBeforeItServes(t *testing.T) {
 				for _, id := range c.members {
 					c.stores[id] = storesAtLevel(t, c.members, level+1)
 				}
-				// The request needs level 5, and reaches a node that has applied nothing yet.
+				// The request needs level 6, and reaches a node that has applied nothing yet.
 				early, failed := c.start(n1), make(chan error, 1)
 				reset := &gate.ResetBuildNumber{Name: gate.Name{Kind: gate.Reference, Text: "a"}}
 				go func() {
-					_, err := early.Do(within(t, time.Minute), &gate.Command{Op: reset})
+					_, err := early.Do(within(t, time.Minute), &gate.Command{ClientID: 7, Op: reset})
 					failed <- err
 				}()
 				c.members = c.members[1:]
@@ -101,28 +101,4 @@ func TestACommandThatPrecedesTheFirstLeaderKeepsItsClientID(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestALogBelowLevel6GetsNoClientID(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
-		c := newTestCluster(t, 3, func(*Config) {})
-		for _, id := range c.members {
-			c.stores[id] = storesAtLevel(t, c.members, 5)
-		}
-		c.run(func() {
-			follower := c.followers(c.leader())[0]
-			for _, want := range []gate.ClientID{0, 7} {
-				open := &gate.Command{ClientID: 7, Op: &gate.OpenSession{TTL: time.Hour, Nonce: 1}}
-				id := do(t, follower, open, gate.SessionOpened).Result.Session
-				must(t, follower.CatchUp(t.Context()))
-				view, _, _, _ := follower.Stale()
-				if x, _ := view.Session(id); x.ClientID != want {
-					t.Errorf("at level %d the session has the client id %d", follower.Level(), x.ClientID)
-				}
-				raise := &gate.Command{Caller: gate.Caller{User: access.Root}, Op: &gate.RaiseLevel{Level: 6}}
-				do(t, follower, raise, gate.Done)
-				must(t, follower.CatchUp(t.Context()))
-			}
-		})
-	})
 }

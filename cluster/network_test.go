@@ -266,7 +266,7 @@ func (l *memLink) Send(addr string, kind byte, payload []byte, answer func([]byt
 		w.mu.Unlock()
 		return nil, errCut
 	}
-	isCommands, delay := kind == rpc.KindPropose || kind == rpc.KindProposeTagged, w.latency()
+	isCommands, delay := kind == rpc.KindProposeTagged, w.latency()
 	if isCommands {
 		delay += w.holdCommands
 	}

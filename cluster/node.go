@@ -124,8 +124,8 @@ func newNode(config Config) *Node {
 // reply may be called from any goroutine until it was called with last set; it must not block, and owns its
 // payload. ctx is cancelled when the connection closes or the caller cancels.
 func (n *Node) Serve(ctx context.Context, kind byte, payload []byte, reply func(payload []byte, last bool)) {
-	if kind == rpc.KindPropose || kind == rpc.KindProposeTagged {
-		n.proposer.Serve(ctx, kind, payload, reply)
+	if kind == rpc.KindProposeTagged {
+		n.proposer.Serve(ctx, payload, reply)
 	} else {
 		n.server.Serve(ctx, kind, payload, reply)
 	}

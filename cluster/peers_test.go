@@ -7,7 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/proposer"
+	"lockd/cluster/internal/router"
 	"lockd/cluster/internal/rpc"
 	"lockd/fsm"
 	"lockd/gate"
@@ -51,11 +53,12 @@ func TestTheLeaderRefusesBadCommandsOfPeersAndTakesTheOthers(t *testing.T) {
 			{Name: gate.Name{Kind: gate.Reference, Text: "b"}}, {Name: gate.Name{Kind: gate.Reference, Text: "a"}},
 		}}
 		term := leader.replica.RaftTerm()
-		answer := ask(t, leader, rpc.KindPropose, batchOf(
+		attempt := router.AttemptCodec.Append(nil, router.Attempt{Term: term, Tag: batcher.Tag{Origin: 1, Number: 1}})
+		answer := ask(t, leader, rpc.KindProposeTagged, append(attempt, batchOf(
 			[]byte("noise"), nil, good, fsm.AppendCommand(nil, &gate.Command{Op: unsorted}),
 			fsm.AppendCommand(nil, &gate.Command{Op: &gate.Expire{Term: term, Sessions: []uint64{session.Number}}}),
 			fsm.AppendCommand(nil, &gate.Command{Op: &gate.StartTerm{Term: term + 1, Leader: n9}}),
-		))
+		)...))
 		d := rpc.NewDecoder(answer)
 		if d.Byte() != 1 || d.Number() != term { // the first frame
 			t.Fatalf("the answer is %x", answer)
@@ -85,7 +88,7 @@ func TestTheLeaderRefusesBadCommandsOfPeersAndTakesTheOthers(t *testing.T) {
 func TestNoiseOfPeersEndsNoNode(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *testCluster) {
 		leader := c.leader()
-		for _, kind := range []byte{0, rpc.KindPropose, rpc.KindRead, rpc.KindKeepalive, rpc.KindStatus, rpc.KindTransfer, rpc.KindRefusal, 99} {
+		for _, kind := range []byte{0, rpc.KindProposeTagged, rpc.KindRead, rpc.KindKeepalive, rpc.KindStatus, rpc.KindTransfer, rpc.KindRefusal, 99} {
 			for _, noise := range [][]byte{nil, {0}, {0xff}, []byte("noise"), make([]byte, 1<<20)} {
 				for _, n := range c.nodes {
 					if answer := ask(t, n, kind, noise); len(answer) > 1<<20 {

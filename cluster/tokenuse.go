@@ -54,7 +54,7 @@ func (n *Node) NoteUse(caller gate.Caller) {
 }
 
 func (n *Node) isNewUse(t access.Token) bool {
-	return n.replica.Level() >= access.LifeLevel && n.Users().NeedsNote(t, n.env.ClusterClock.Wall())
+	return n.Users().NeedsNote(t, n.env.ClusterClock.Wall())
 }
 
 // reportUses commits what NoteUse has collected, until the node stops.

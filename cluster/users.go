@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 
-	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/router"
 	"lockd/fsm/access"
 )
@@ -24,23 +23,9 @@ func (n *Node) ChangeUsers(ctx context.Context, cmd *access.Command) (access.Res
 		return access.Result{}, ErrShuttingDown
 	}
 	defer n.calls.Done()
-	if err := n.checkLevel(ctx, cmd); err != nil {
-		return access.Result{}, err
-	}
 	result, unknown, err := router.ChangeUsers.Change(ctx, n.router, cmd)
 	if unknown != nil && result.Code != access.Accepted { // the first attempt may be why the next one was refused
 		return access.Result{}, unknown
 	}
 	return result, err
-}
-
-// checkLevel refuses a command that the log is not ready for. A leader of the last release could not say why.
-func (n *Node) checkLevel(ctx context.Context, cmd *access.Command) error {
-	if replica.CheckLevel(cmd, n.replica.Level()) == nil {
-		return nil
-	}
-	if err := n.CatchUp(ctx); err != nil {
-		return err
-	}
-	return replica.CheckLevel(cmd, n.replica.Level())
 }

@@ -1,13 +1,11 @@
 package cluster
 
 import (
-	"errors"
 	"testing"
 	"time"
 
 	"lockd/fsm/access"
 	"lockd/gate"
-	"lockd/test/testenv"
 )
 
 func changeUsers(t *testing.T, n *Node, op access.Op) {
@@ -69,39 +67,5 @@ func TestTheDatesOfATokenOutlastTheLeader(t *testing.T) {
 		}
 		time.Sleep(2 * time.Second)
 		do(t, follower, &gate.Command{Caller: ci, Op: acquire("r", "a").Op}, gate.Unauthenticated)
-	})
-}
-
-func TestALogBelowLevel6GetsNoDates(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
-		c := newTestCluster(t, 3, func(*Config) {})
-		for _, id := range c.members {
-			c.stores[id] = storesAtLevel(t, c.members, 5)
-		}
-		c.run(func() {
-			root, leader := gate.Caller{User: access.Root}, c.leader()
-			changeUsers(t, leader, &access.AddUser{Name: "ci", Token: access.Hash{1}})
-			changeUsers(t, leader, &access.RotateToken{Name: "ci", Token: access.Hash{2}})
-			ci, _ := leader.Users().ByToken(access.Hash{1})
-			leader.NoteUse(ci)
-			for _, op := range []access.Op{
-				&access.AddUser{Name: "ann", Token: access.Hash{3}, Until: 1 << 50}, &access.NoteUse{},
-				&access.RotateToken{Name: "ci", Token: access.Hash{3}, Forever: true}, &access.SignOut{User: ci.User},
-			} {
-				_, err := c.followers(leader)[0].ChangeUsers(t.Context(), &access.Command{Caller: root, Op: op})
-				if !errors.Is(err, ErrNeedsUpgrade) {
-					t.Errorf("%T: %v", op, err)
-				}
-			}
-			time.Sleep(2 * time.Second)
-			if u := leader.Users().ByName("ci"); u.Life != (access.Life{}) || u.FormerLife != (access.Life{}) {
-				t.Errorf("at level 5: %+v", u)
-			}
-			do(t, leader, &gate.Command{Caller: root, Op: &gate.RaiseLevel{Level: 6}}, gate.Done)
-			want := gate.Wall(leader.Now().Add(access.FormerTokenLasts).UnixMilli())
-			if got := leader.Users().LifeOf(access.TokenOf(ci)).Until; got > want || got < want-1000 {
-				t.Errorf("the former token ends at %d, want %d", got, want)
-			}
-		})
 	})
 }

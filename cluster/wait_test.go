@@ -2,13 +2,11 @@ package cluster
 
 import (
 	"context"
-	"fmt"
 	"testing"
 	"time"
 
 	"lockd/cluster/internal/proposer"
 	"lockd/gate"
-	"lockd/test/testenv"
 )
 
 func TestQueuedRequestIsAnsweredWhenTheHolderReleases(t *testing.T) {
@@ -231,20 +229,15 @@ func TestShutdownEndsWaits(t *testing.T) {
 
 // Two connections of one run wait for the same names, one with a session of its own.
 // Whichever takes its request up first with the next leader, each session on which a
-// request then waits must be kept alive. At level 5 they share one request, and get one hold.
+// request then waits must be kept alive.
 func TestTheSessionOfAResumedRequestIsRenewed(t *testing.T) {
 	for name, first := range map[string]bool{"taken up first": true, "taken up last": false} {
-		for _, level := range []uint32{5, gate.MaxLevel} {
-			t.Run(fmt.Sprint(name, " at level ", level), func(t *testing.T) {
-				testenv.Bubble(t, func(t *testing.T) {
-					c := newTestCluster(t, 3, func(*Config) {})
-					for _, id := range c.members {
-						c.stores[id] = storesAtLevel(t, c.members, level)
-					}
-					c.run(func() { resumeTwoRequestsOfOneRun(t, c.followers(c.leader())[0], first) })
-				})
+		t.Run(name, func(t *testing.T) {
+			inCluster(t, func(t *testing.T, c *testCluster) {
+				do(t, c.leader(), acquire("run-1", "k"), gate.Acquired)
+				resumeTwoRequestsOfOneRun(t, c.followers(c.leader())[0], first)
 			})
-		}
+		})
 	}
 }
 
@@ -252,7 +245,6 @@ func TestTheSessionOfAResumedRequestIsRenewed(t *testing.T) {
 func resumeTwoRequestsOfOneRun(t *testing.T, node *Node, isPrivateFirst bool) {
 	private := waitFor(gate.SessionID{}, "run-2", "k", time.Hour)
 	private.Op.(*gate.Acquire).TTL = 2 * time.Second
-	private.ClientID = 7 // which must not reach a log at level 5, even in a resumed request
 	alone := do(t, node, private, gate.Queued)
 	session := openSession(t, node, time.Hour)
 	second := do(t, node, waitFor(session, "run-2", "k", time.Hour), gate.Queued)
@@ -270,8 +262,6 @@ func resumeTwoRequestsOfOneRun(t *testing.T, node *Node, isPrivateFirst bool) {
 		if got := late(t, reply, time.Second); got.Result.Code != gate.Acquired {
 			t.Errorf("waiter %d: %+v", i+1, got.Result)
 		}
-		if node.Level() > 5 {
-			do(t, node, releaseIn(reply.Result.Session, "run-2", "k"), gate.Released)
-		}
+		do(t, node, releaseIn(reply.Result.Session, "run-2", "k"), gate.Released)
 	}
 }

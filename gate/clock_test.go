@@ -27,7 +27,7 @@ func TestAStepDuringARetryLeavesTheRestOfAKeptFailure(t *testing.T) {
 		if timers := slices.Collect(view.Timers(now)); len(timers) != 1 || timers[0].After != 30*time.Minute {
 			t.Errorf("after a step of %d: %v", by, timers)
 		}
-		if since, _ := view.SpansCompleteSince(SpanQuery{Name: name}, now); since != start+by {
+		if since := view.SpansCompleteSince(SpanQuery{Name: name}, now); since != start+by {
 			t.Errorf("after a step of %d, the history is complete since %d", by, since)
 		}
 		if err := table.Check(); err != nil {

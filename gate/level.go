@@ -11,7 +11,7 @@ const MaxLevel = 6
 
 // MinLevel is the lowest level at which this build serves. It replays the logs of all levels, but its leader raises
 // a lower one before it takes a request. So only this package and fsm know what the lower levels lack.
-const MinLevel = 5
+const MinLevel = 6
 
 // RaiseLevel lets the behaviour of a higher level begin with the next command. Every member must know
 // that level. Only admins may send it.

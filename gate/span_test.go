@@ -48,10 +48,10 @@ func TestAMonthOfDeploysOutlastsBusyServices(t *testing.T) {
 	}
 	v := rebuild(l.Snapshot()).Snapshot()
 	q := SpanQuery{Name: ref("prod"), Scope: Tree, Most: 2 * deploys}
-	if since, _ := v.SpansCompleteSince(q, 0); since != 1 || countSpans(v, q) != deploys {
+	if since := v.SpansCompleteSince(q, 0); since != 1 || countSpans(v, q) != deploys {
 		t.Errorf("%d deploys, complete since %d", countSpans(v, q), since)
 	}
-	if since, _ := v.SpansCompleteSince(SpanQuery{Name: ref("orders"), Scope: Tree}, 0); since == 1 {
+	if since := v.SpansCompleteSince(SpanQuery{Name: ref("orders"), Scope: Tree}, 0); since == 1 {
 		t.Error("the busy tree claims to be complete")
 	}
 	cycleAt(l.Table, ci, take("again", 0, "jobs/backup"), 3)
@@ -64,27 +64,27 @@ func TestAMonthOfDeploysOutlastsBusyServices(t *testing.T) {
 
 func TestTheLongHistoryIsCompleteSinceItsLevelOrTheThaw(t *testing.T) {
 	l, q := atLevel(t, 3), SpanQuery{Name: ref("a"), Most: 9}
-	want := func(spans int, since Wall, ok bool) {
+	want := func(spans int, since Wall) {
 		t.Helper()
 		v := l.Snapshot()
-		gotSince, gotOK := v.SpansCompleteSince(q, 99)
-		if gotSince != since || gotOK != ok || countSpans(v, q) != spans {
-			t.Fatalf("%d spans since %d, %t", countSpans(v, q), gotSince, gotOK)
+		gotSince := v.SpansCompleteSince(q, 99)
+		if gotSince != since || countSpans(v, q) != spans {
+			t.Fatalf("%d spans since %d", countSpans(v, q), gotSince)
 		}
 	}
 	cycleAt(l.Table, l.session, take("r", 0, "a"), 2)
-	want(0, 0, false)
+	want(0, 0)
 	l.Apply(&Command{Op: &RaiseLevel{Level: 4}}, 5)
 	cycleAt(l.Table, l.session, take("r", 0, "a"), 6)
-	want(1, 5, true)
+	want(1, 5)
 	l.apply(&SetResource{Resource: Resource{Name: ref("backup")}}, Done)
 	l.apply(take("r", 0, "backup"), Acquired)
 	if err := l.JumpAndFreeze(Jump); err != nil {
 		t.Fatal(err)
 	}
-	want(1, 99, true)
+	want(1, 99)
 	l.Apply(&Command{Op: &Thaw{Now: true}}, 50)
-	want(1, 50, true)
+	want(1, 50)
 	if x := l.trackRecord(ref("backup")); x.Failures != 0 {
 		t.Errorf("the job that took the backup has the record %+v", x)
 	}

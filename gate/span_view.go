@@ -61,16 +61,16 @@ func (v *View) Spans(q SpanQuery) (spans []Span, next uint64) {
 }
 
 // SpansCompleteSince returns the time after which Spans lacks nothing of the query's names. That is now for a
-// restored table before its thaw. ok is false below the level that keeps spans.
+// restored table before its thaw.
 //
 //go:noinline
-func (v *View) SpansCompleteSince(q SpanQuery, now Wall) (since Wall, ok bool) {
+func (v *View) SpansCompleteSince(q SpanQuery, now Wall) Wall {
 	s := stateIn(v)
-	since = max(s.counters.HistorySince, Wall(s.spans.CutAt(q.selection())))
+	since := max(s.counters.HistorySince, Wall(s.spans.CutAt(q.selection())))
 	if s.counters.IsFrozen() {
 		since = now
 	}
-	return since, s.has(spansAreArchived)
+	return since
 }
 
 // OngoingSpans returns the freezes, then the holds, then the waiting requests. more says that there may be others.

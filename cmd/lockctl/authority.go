@@ -7,7 +7,6 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"lockd/api"
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/credentials"
 	"lockd/cmd/lockctl/internal/exit"
@@ -58,11 +57,6 @@ such as that of a --tls-cert.
 // its place, because the user may import the output into a browser.
 func (a *app) printAuthority(ctx context.Context, cluster *client.Client, others string) error {
 	text, err := cluster.ConstrainedAuthority(ctx)
-	if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Problem.Code == api.CodeNotFound {
-		return exit.With(exit.Refused, errors.New("the node is too old to limit its CA to the cluster's names: "+
-			"upgrade it. For curl or a proxy, but not for a browser, `jq -r .ca FILE` prints the CA in a "+
-			"credentials file"))
-	}
 	if err != nil {
 		return err
 	}

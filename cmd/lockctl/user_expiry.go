@@ -71,12 +71,10 @@ func checkSameExpiry(ctx context.Context, r *request, ask api.UserAdd) error {
 		"`lockctl user rotate %[1]s` makes a token with another expiry", ask.Name, has))
 }
 
-// sayFormerExpiry says how long the token before a rotation still works. at is zero below level 6.
+// sayFormerExpiry says how long the token before a rotation still works.
 func (a *app) sayFormerExpiry(at time.Time) {
 	const revoke = "If it was stolen, rotate again with --now"
 	switch {
-	case at.IsZero():
-		a.out.Say("the former token works until a week after `lockctl upgrade finish`. %s", revoke)
 	case time.Until(at) > 6*24*time.Hour+23*time.Hour:
 		a.out.Say("the former token works for a week, until %s. %s", render.Time(at), revoke)
 	case at.After(time.Now()):

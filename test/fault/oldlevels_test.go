@@ -15,11 +15,8 @@ import (
 	"lockd/test/real"
 )
 
-// The releases of levels 1 and 4.
-var level1, level4 = real.Releases[0], real.Releases[3]
-
-// lastWithOldLevels is 0.9.0. The leaders of later releases raise a cluster to level 5.
-var lastWithOldLevels = real.Releases[9]
+// The last releases of levels 1, 4 and 5, and the release whose cluster may still be at level 5.
+var level1, level4, level5, level6 = real.Releases[0], real.Releases[3], real.Releases[9], real.Releases[10]
 
 func (u *upgraded) post(n *real.Node, path, body string) (status int, response string) {
 	u.t.Helper()
@@ -51,7 +48,7 @@ func (u *upgraded) replaceAll(lockd string) {
 
 func TestOperationsUpgradeAllNodesOfAnOldLevelTogether(t *testing.T) {
 	inMemoryAndParallel(t)
-	for _, r := range []real.Release{level1, level4} {
+	for _, r := range []real.Release{level1, level4, level5} {
 		t.Run(r.Version, func(t *testing.T) {
 			t.Parallel()
 			old := buildRelease(t, r)
@@ -93,7 +90,7 @@ func (u *upgraded) upgradeOnlyOne(n *real.Node, old string, level uint32) {
 	u.install(binaries.Lockd())
 	n.Start()
 	others := slices.DeleteFunc(slices.Clone(u.Nodes), func(other *real.Node) bool { return other == n })
-	step := fmt.Sprintf("knows only level %d, and %s needs level 5; stop all nodes, upgrade them together", level, n.Name)
+	step := fmt.Sprintf("knows only level %d, and %s needs level 6; stop all nodes, upgrade them together", level, n.Name)
 	u.Await(lagTime, n.Name+" names the upgrade step", func() bool { return n.Said(step) })
 	real.Pause(u.t.Context(), idleSpell)
 	for _, at := range []*real.Node{n, others[0]} {
@@ -116,48 +113,47 @@ func (u *upgraded) expectNoNewMember(level uint32) {
 	peer := fmt.Sprint("127.0.0.1:", real.Ports(u.t, 1))
 	join := []string{binaries.Lockd(), "join", "--data-dir", u.t.TempDir(), "--peer-listen", peer, "--peer-advertise", peer,
 		"--listen", fmt.Sprint("127.0.0.1:", real.Ports(u.t, 1))}
-	step := fmt.Sprintf("knows only level %d, and n4 needs level 5; stop all nodes", level)
+	step := fmt.Sprintf("knows only level %d, and n4 needs level 6; stop all nodes", level)
 	expectExit(u.t, 1, step, append(join, strings.Fields(string(line))[3:]...)...)
 }
 
-// The operator of such a cluster has installed each release, and never run "lockctl upgrade finish".
-func TestOperationsUpgradeAClusterAtAnOldLevelUnderLoad(t *testing.T) {
+// The operator of such a cluster has installed the last release, and never run "lockctl upgrade finish".
+func TestOperationsUpgradeAClusterAtLevel5(t *testing.T) {
 	inMemoryAndParallel(t)
-	_, last := lastWithOldLevels.Built(t)
-	for _, r := range []real.Release{level1, level4} {
-		t.Run(r.Version, func(t *testing.T) {
-			t.Parallel()
-			u := newUpgraded(t, buildRelease(t, r))
-			u.Cluster = real.Start(t, u.bin, 3)
-			u.expectAcquire(u.Nodes[0], "prod", "before", http.StatusOK)
-			u.replaceAll(last.Lockd())
-			n1, n3 := u.Nodes[0], u.Nodes[2]
-			u.lead(n3)
-			stop := u.runJobs(last.Lockctl())
-			defer stop()
-
-			u.roll(binaries.Lockd(), n1)
-			u.awaitProgress()
-			const long = `{"ref":"long","run_id":"r","ttl":"1m","wait":"48h"}`
-			if _, refusal := u.post(n1, "/v1/locks/acquire", long); !strings.Contains(refusal, `"level":5,"field":"wait"`) {
-				t.Errorf("a new follower of an old leader responds with %s", refusal)
-			}
-			u.lockctl(64, "lockctl upgrade finish", "run", "shop", "--", "true")
-
-			u.lead(n1)
-			u.awaitProgress()
-			u.lockctl(0, "", "run", "shop", "--", "true")
-			u.lead(n3)
-			u.awaitProgress()
-			u.roll(last.Lockd(), n1)
-			for _, n := range u.Nodes {
-				u.roll(binaries.Lockd(), n)
-			}
-			stop()
-			u.expectLevel(gate.MinLevel)
-			u.expectAcquire(n3, "prod", "after", http.StatusConflict)
-		})
+	_, last := level6.Built(t)
+	start := func(t *testing.T) *upgraded {
+		t.Parallel()
+		u := newUpgraded(t, buildRelease(t, level5))
+		u.Cluster = real.Start(t, u.bin, 3)
+		u.expectAcquire(u.Nodes[0], "prod", "before", http.StatusOK)
+		u.replaceAll(last.Lockd())
+		u.expectLevel(5)
+		expectExit(t, 75, "first run `lockctl upgrade finish`",
+			binaries.Lockd(), "restart", "--data-dir", u.Nodes[1].Dir, "--socket", u.Nodes[1].Socket())
+		return u
 	}
+	t.Run("finished first", func(t *testing.T) {
+		u := start(t)
+		expectExit(t, 0, "level 6", last.Lockctl(), "--addr", u.URLs(), "upgrade", "finish")
+		stop := u.runJobs(last.Lockctl())
+		defer stop()
+		for _, n := range u.Nodes {
+			u.roll(binaries.Lockd(), n)
+			u.awaitProgress()
+		}
+		stop()
+		u.expectLevel(gate.MinLevel)
+		u.expectAcquire(u.Nodes[2], "prod", "after", http.StatusConflict)
+	})
+	t.Run("all stopped", func(t *testing.T) {
+		u := start(t)
+		u.replaceAll(binaries.Lockd())
+		u.expectLevel(gate.MinLevel)
+		u.expectAcquire(u.Nodes[2], "prod", "after", http.StatusConflict)
+		if !slices.ContainsFunc(u.Nodes, func(n *real.Node) bool { return n.Said("now works for one more week") }) {
+			t.Error("no node logs what the new level means for former tokens")
+		}
+	})
 }
 
 // runJobs runs jobs for one lock, beginning at each node, until stop is called. A job fails if it meets another.

@@ -8,9 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -104,47 +102,7 @@ func prepareScripts(t *testing.T, p pairing) (args, env []string) {
 		t.Fatalf("%s has no %s, beside which this test sets ContinueOnError", harness, field)
 	}
 	added := fmt.Sprintf(`ContinueOnError: os.Getenv(%q) != "", `, continueVariable)
-	if p.isOld && lastRelease.Version == "0.9.0" {
-		text = strings.Replace(text, `"testdata/script"`, strconv.Quote(upgradeScripts(t, p)), 1)
-	}
-	edits := harnessEdits(t, p)
-	edits[harness] = strings.Replace(text, field, added+field, 1)
-	return []string{overlay(t, p.tree, edits)}, nil
-}
-
-var (
-	acquireCommand = regexp.MustCompile(`lockctl .*?\b(lock|key) acquire`)
-	lifetimeFlag   = regexp.MustCompile(`--(ttl|session|export)\b`)
-)
-
-// upgradeScripts returns a folder with the scripts of 0.9.0 after the changelog's upgrade step for an acquire without
-// a lifetime. Most of them begin with one, and would otherwise check nothing after its refusal.
-func upgradeScripts(t *testing.T, p pairing) string {
-	old, upgraded := filepath.Join(p.tree, "test/lockctl/testdata/script"), t.TempDir()
-	files, err := os.ReadDir(old)
-	must(t, err)
-	for _, file := range files {
-		var script strings.Builder
-		for line := range strings.Lines(read(t, old, file.Name())) {
-			if !lifetimeFlag.MatchString(line) {
-				line = acquireCommand.ReplaceAllString(line, "$0 --persistent")
-			}
-			script.WriteString(line)
-		}
-		must(t, os.WriteFile(filepath.Join(upgraded, file.Name()), []byte(script.String()), 0o644))
-	}
-	return upgraded
-}
-
-// harnessEdits returns the files of the release's harness that today's lockd needs changed, with their new texts.
-// The harness of 0.9.0 starts a single node without --initial-cluster, which creates no cluster today.
-func harnessEdits(t *testing.T, p pairing) map[string]string {
-	if !p.isOld || lastRelease.Version != "0.9.0" {
-		return map[string]string{}
-	}
-	const file = "test/real/node.go"
-	text := strings.Replace(read(t, p.tree, file), "isThrowAway := ", "isThrowAway := false && ", 1)
-	return map[string]string{file: text}
+	return []string{overlay(t, p.tree, map[string]string{harness: strings.Replace(text, field, added+field, 1)})}, nil
 }
 
 // prepareScenarios installs the release's clients. The Makefile has installed today's.
@@ -155,13 +113,12 @@ func prepareScenarios(t *testing.T, p pairing) (args, env []string) {
 	if !p.isOld {
 		return nil, nil
 	}
-	args = []string{overlay(t, p.tree, harnessEdits(t, p))}
 	if real.Long() { // the other clients take a minute to install
-		return args, []string{"LOCKD_DRIVERS=" + lastRelease.Drivers(t)}
+		return nil, []string{"LOCKD_DRIVERS=" + lastRelease.Drivers(t)}
 	}
 	drivers := filepath.Join(p.tree, "build", "clients")
 	execute(t, p.tree, "go", "build", "-o", drivers+"/driver", "test/clients/testdata/driver.go")
-	args = append(args, "-skip", "^TestAllClients/./^(Python|TypeScript|Java)$")
+	args = []string{"-skip", "^TestAllClients/./^(Python|TypeScript|Java)$"}
 	return args, []string{"LOCKD_DRIVERS=" + drivers}
 }
 

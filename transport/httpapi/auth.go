@@ -217,11 +217,7 @@ func notLocal(socket string) *api.Problem {
 			"use lockctl with --addr unix:"+cmp.Or(socket, "PATH"))
 }
 
-// cookies from below access.LifeLevel stop working at that level, because the log has no record of their sign-outs.
 func (a *authenticator) cookies() signin.Cookies {
-	if a.Node.Level() < access.LifeLevel {
-		return signin.Cookies{Scope: a.ClusterID + " without sign-outs", Keys: a.SignInKeys}
-	}
 	return signin.Cookies{Scope: a.ClusterID, Keys: a.SignInKeys}
 }
 

@@ -271,19 +271,3 @@ func TestTheClientIDOfAHandshakeCountsForTheWholeStream(t *testing.T) {
 		other.conn.CloseNow()
 	})
 }
-
-// Clients are upgraded first, so they send the header before the cluster knows it.
-func TestLevel5AcceptsAClientIDAndIgnoresIt(t *testing.T) {
-	withRestored(t, 5, func(_ *testing.T, h *harness) {
-		h.post("/v1/thaw", `{"now":true}`).is(200)
-		h.until("thaw", func() bool { return h.get("/readyz").status == 200 })
-		anonymous := worker{h: h, path: "/v1/keys", field: `"key":"n"`}
-		anonymous.as(clientA).acquire(`,"ttl":"1m"`).is(200)
-		anonymous.as(clientA).inSession().acquire("").is(200)
-		second := anonymous.as(clientB).inSession()
-		second.holds(second.acquire("").token())
-		anonymous.as(clientA).release("").is(200)
-		second.acquire("").is(200)
-		second.h.delete("/v1/runs/task?session=" + second.session).is(200).shows(`"released":1`)
-	})
-}

@@ -60,8 +60,7 @@ func (h *loginHandler) deleteCookie(x *exchange) {
 	}
 }
 
-// logout deletes the cookie. This node refuses copies of it at once. The others learn of that through the log, which
-// needs access.LifeLevel.
+// logout deletes the cookie. This node refuses copies of it at once. The others learn of that through the log.
 func (h *loginHandler) logout(x *exchange, _ *request) *api.Problem {
 	h.deleteCookie(x)
 	ticket, found := h.auth.cookies().Read(x.r)
@@ -69,9 +68,6 @@ func (h *loginHandler) logout(x *exchange, _ *request) *api.Problem {
 		return x.done("signed out")
 	}
 	h.auth.signedOut.Add(ticket, h.auth.now())
-	if h.auth.Node.Level() < access.LifeLevel {
-		return x.done("signed out at this node; the others accept a copy until `lockctl upgrade finish`")
-	}
 	if p := h.auth.catchUp(x); p != nil {
 		return p
 	}

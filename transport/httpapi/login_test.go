@@ -171,17 +171,3 @@ type levelled struct {
 }
 
 func (n levelled) Level() uint32 { return *n.level }
-
-func TestBelowLevel6ASignInEndsAtItsNodeOrWithTheUpgrade(t *testing.T) {
-	level := uint32(5)
-	wrap := func(n *cluster.Node) httpapi.Node { return levelled{n, &level} }
-	withWrappedNode(t, wrap, func(_ *testing.T, h *harness) {
-		ann := h.with(h.post("/v1/users", `{"name":"ann","allow":[]}`))
-		left, stays := h.signInAs(ann), h.signInAs(ann)
-		left.signOut().is(200).shows("upgrade finish")
-		left.look().is(401)
-		stays.look().shows(`"user":"ann"`)
-		level = 6
-		stays.look().shows(`"user":"nobody"`)
-	})
-}

@@ -77,17 +77,3 @@ func TestACleanUpKeepsAFailureThatOnlyItsTokenLifts(t *testing.T) {
 		h.post("/v1/keys/acquire", `{"key":"k","ttl":"1m"}`).is(200)
 	})
 }
-
-// Programs can add their claims after the nodes are upgraded, and before a plain release changes its meaning.
-func TestAtLevel5AReleaseIsASuccessWithOrWithoutAClaim(t *testing.T) {
-	withRestored(t, 5, func(_ *testing.T, h *harness) {
-		h.post("/v1/thaw", `{"now":true}`).is(200)
-		h.until("thaw", func() bool { return h.get("/readyz").status == 200 })
-		for ref, claim := range map[string]string{"plain": "", "claimed": `,"success":true`} {
-			job := `"ref":"` + ref + `","run_id":"r"`
-			h.acquire(job + `,"ttl":"1m","min_hold":"1h","until_success":true`).is(200)
-			h.post("/v1/locks/release", "{"+job+claim+"}").is(200)
-			h.acquire(`"ref":"` + ref + `","ttl":"1m"`).problem(api.CodeOccupied)
-		}
-	})
-}

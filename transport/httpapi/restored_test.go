@@ -76,7 +76,7 @@ func TestAContestedNodeSendsClientsAwayEvenOnOpenStreams(t *testing.T) {
 
 func TestARestoredClusterIsRaisedToTheLowestLevelBeforeItsThaw(t *testing.T) {
 	withRestored(t, 3, func(_ *testing.T, h *harness) {
-		h.get("/v1/status").is(200).shows(`"level":5`, `"frozen":true`)
+		h.get("/v1/status").is(200).shows(`"level":6`, `"frozen":true`)
 		h.freeze("a", "a")
 		h.get("/v1/timeline?ref=a").is(200).shows(`"kind":"freeze"`)
 	})

@@ -8,21 +8,20 @@ import { h } from "./dom.js";
 import { duration, fact, holder, linked, nameText, ownReason, path, text, time } from "./format.js";
 import { situationOf } from "./obstacles.js";
 
-// From this level, a break waits maxStoppingMS for the holder to let go, and keeps its min-hold (rules 20 and 33).
-const levelOfStopping = 6, maxStoppingMS = 10000;
+// A break waits at most that long for the holder to let go (rule 33).
+const maxStoppingMS = 10000;
 
-// askToBreak takes the cluster's level.
-export async function askToBreak(name, hold, { level, reason }) {
+export async function askToBreak(name, hold, reason) {
   // Only users who may read all names see the sessions of others.
   const session = hold.session ? await get(`sessions/${hold.session}`).catch(() => null) : { lock_delay_ms: 0 };
-  const afterwards = delay(hold, session, level);
+  const afterwards = delay(hold, session);
   ask({
     title: ["Break this hold of ", path(nameText(name)), "?"],
     facts: h("dl", {}, holdInBrief(hold),
       fact("Its owner", hold.session
         ? "is told within a keepalive. lockctl run then stops its command. Until then the work continues."
         : "is not told, because the hold has no session. If it is still running, it continues."),
-      hold.min_hold_until && !hold.until_success && excludes(hold) && fact("Its min-hold", minHold(hold, level)),
+      hold.min_hold_until && !hold.until_success && excludes(hold) && fact("Its min-hold", minHold(hold)),
       afterwards && fact("Then", afterwards),
       fact("Token", `${hold.token}. A later holder has a different token and is not affected.`)),
     situation: situationOf(name, hold),
@@ -104,20 +103,16 @@ export const holdInBrief = (hold) => [
 // excludes reports whether a min-hold and a lock delay apply to a hold.
 const excludes = ({ mode, limit }) => mode === "exclusive" || limit > 0;
 
-function minHold({ min_hold_until }, level) {
-  if (level >= levelOfStopping) {
-    return [h("b", {}, "stays, so the job cannot run again"), " before ", time(min_hold_until),
-      ". To run it sooner, unblock the name after the break."];
-  }
-  return [h("b", { class: "warn" }, "is cancelled, too, so the job can run again"), " before ", time(min_hold_until),
-    ". To prevent that, stop the job on its host instead."];
+function minHold({ min_hold_until }) {
+  return [h("b", {}, "stays, so the job cannot run again"), " before ", time(min_hold_until),
+    ". To run it sooner, unblock the name after the break."];
 }
 
 // delay says how long the lock stays blocked after the break. session is null if the user may not read it.
-function delay(hold, session, level) {
+function delay(hold, session) {
   const mayHaveDelay = excludes(hold) && !session;
   const delayMS = excludes(hold) && session ? session.lock_delay_ms : 0;
-  const waitsForOwner = level >= levelOfStopping && hold.session && delayMS < maxStoppingMS;
+  const waitsForOwner = hold.session && delayMS < maxStoppingMS;
   if (waitsForOwner) {
     return [`The lock stays blocked until its owner has stopped, for ${duration(maxStoppingMS)} at most.`,
       mayHaveDelay && " A lock delay can make that longer.",

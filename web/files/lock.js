@@ -16,7 +16,6 @@ import { askToExtend, askToHold, askToRelease, askToWithdraw, mayRelease, mayWit
 import { readInventory } from "./inventory.js";
 import { jobsInBrief } from "./jobs.js";
 import { isKnown, mayRead } from "./names.js";
-import { withoutStandIn } from "./obstacles.js";
 import { queue } from "./queue.js";
 import { trackRecord } from "./record.js";
 import { countUses, useCounts } from "./resources.js";
@@ -50,7 +49,7 @@ export async function lock(name, status, access) {
     mayBreak && !mayRelease(hold, access) && isLiftable(hold) &&
       button("primary", "Release …", () => askToLift(name, hold)),
     mayBreak &&
-      button("danger", "Break …", () => askToBreak(name, hold, { level: status.level })),
+      button("danger", "Break …", () => askToBreak(name, hold)),
   ];
   const blockedNotice = (hold) => h("div", { class: "hold", "data-key": `blocked ${hold.token}` },
     blockedFacts(hold, endings),
@@ -150,7 +149,7 @@ async function read(name, after, consistency) {
     const [state, { endings }] = await Promise.all([
       get(pathOf(name), { ...name, after, consistency, limit: pageSize }), get("history", { ...name, consistency }),
     ]);
-    return { state: withoutStandIn(state), endings };
+    return { state, endings };
   } catch (error) {
     if (error.code !== "forbidden" || !name.ref) throw error;
     const [{ locks: [listed] }, around] = await Promise.all([

@@ -13,9 +13,6 @@ const maxBlockers = 3, pageSize = 20;
 const lockLink = (name) => h("a", { href: linkToLock(name) }, path(nameText(name)));
 const lockLinks = (refs) => separated(", ", refs.map((ref) => lockLink({ ref })));
 
-// withoutStandIn removes the false hold that a node of 0.9.0 adds to the state of a frozen lock.
-export const withoutStandIn = (state) => ({ ...state, covered_by: state.covered_by?.filter((hold) => !hold.freeze) });
-
 // stoppedBy names the freezes and the other blocked names for which a waiter waits.
 export const stoppedBy = ({ frozen_by, blocked_refs, any }) => joined(
   frozen_by && [any ? "skips what is frozen: " : "waits for the freeze of ", lockLinks(frozen_by)],
@@ -35,7 +32,7 @@ export function behind({ blocked_by, blocked_by_users, blocked_at, more_blockers
   return blockers.length > 0 && ["behind ", separated(", ", blockers.slice(0, maxBlockers)), hasMore && " and others"];
 }
 
-const readState = (name) => get(pathOf(name), { ...name, limit: pageSize }).then(withoutStandIn);
+const readState = (name) => get(pathOf(name), { ...name, limit: pageSize });
 
 // situationOf returns a function that reads what else holds, freezes or waits at a name, for a dialog about subject.
 export const situationOf = (name, subject) => async () => {

@@ -67,17 +67,17 @@ function row(resource, status, access) {
         hold.ends_at && `${timeLeft(hold.ends_at)} left`)),
       trackRecord(resource)),
     h("td", {}, labelList(resource)),
-    h("td", { class: "num" }, status.leader && actions(resource, hold, status, access)));
+    h("td", { class: "num" }, status.leader && actions(resource, hold, access)));
 }
 
 const button = (label, onclick) => h("button", { class: "plain", "data-key": label, onclick }, label);
 
 // actions offers what the node's "may" allows. hold is the one that the row shows.
-function actions({ ref, state, may, freezes = [] }, hold, { level }, access) {
+function actions({ ref, state, may, freezes = [] }, hold, access) {
   const name = { ref }, mayBreak = may === "break", mayLock = mayBreak || may === "lock";
   const persistent = hold?.ref === ref && hold.run_id && !hold.session && hold;
   const isOwn = persistent && mayRelease(hold, access), freeze = freezes.find((other) => other.ref === ref);
-  const takeAway = () => askToBreak(name, hold, { level, reason: "back in service" });
+  const takeAway = () => askToBreak(name, hold, "back in service");
   const bringBack = isOwn ? button("Release", () => askToRelease(name, hold))
     : persistent && mayBreak && (isLiftable(hold)
       ? button("Release", () => askToLift(name, hold, "back in service")) : button("Break", takeAway));

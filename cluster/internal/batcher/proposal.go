@@ -16,7 +16,7 @@ type Proposal struct {
 	// Forwarded says that another node sent the command; it is not forwarded again.
 	Forwarded bool
 	// Tag identifies this attempt in the log, and Term is the only one in which it may be applied.
-	// They are zero for a command of this node until it is sent, and for one that came as rpc.KindPropose.
+	// They are zero for a command of this node until it is sent.
 	Tag  Tag
 	Term uint64
 	// Client names the user or address whose turn the command takes. It is empty if Forwarded is set.

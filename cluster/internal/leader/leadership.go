@@ -154,9 +154,14 @@ func (l *Leadership) prepare(t *Term) bool {
 		e.Logger.Warn("term not started: too few voters have reported their clocks", "term", t.number)
 		return false
 	}
+	level := r.Counters().Level()
 	if err := t.raiseLevel(gate.MinLevel); err != nil {
 		e.Logger.Warn("term not started: the level was not raised", "term", t.number, "error", err)
 		return false
+	}
+	if level < access.LifeLevel {
+		e.Logger.Warn("the level was raised, so each API token from before a `lockctl user rotate` now works for "+
+			"one more week; give its clients the newest file", "from", level, "to", gate.MinLevel)
 	}
 	t.timers.start()
 	if t.leading.Err() != nil {

@@ -111,7 +111,7 @@ func (f *forwardedBatch) receiveFirst(d *rpc.Decoder) {
 			unknown = append(unknown, p)
 			continue
 		}
-		if errors.Is(a.Err, env.ErrInvalid) { // a leader of 0.9.0 may serve below gate.MinLevel, and sends no reason
+		if errors.Is(a.Err, env.ErrInvalid) { // a leader of 0.10.0 may serve below gate.MinLevel, and sends no reason
 			a.Err = cmp.Or(replica.CheckLevel(p.Command, f.owner.replica.Level()), a.Err)
 		}
 		if a.IsQueued() {

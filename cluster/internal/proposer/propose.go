@@ -54,12 +54,6 @@ func (p *Proposer) Start() {
 // Propose has the cluster apply cmd for a client. The result's errors are those of cluster.Node.Do. If the
 // request is queued, the caller must pass the result to Waiters.Add.
 func (p *Proposer) Propose(ctx context.Context, client string, cmd *gate.Command) batcher.Result {
-	if !p.knowsLevel() {
-		if err := p.router.CatchUp(ctx); err != nil {
-			return batcher.Result{Err: err}
-		}
-	}
-	cmd = p.forLevel(cmd)
 	if err := p.replica.Validate(cmd); err != nil {
 		return batcher.Result{Err: err}
 	}
@@ -69,27 +63,6 @@ func (p *Proposer) Propose(ctx context.Context, client string, cmd *gate.Command
 	c := command{cmd, fsm.AppendCommand(make([]byte, 0, usualCommandBytes), cmd), client}
 	first, result := p.try(ctx, c, time.Now())
 	return p.complete(ctx, c, first, result)
-}
-
-// knowsLevel reports whether this node has applied the entry that sets the level of a new cluster. Until then, forLevel
-// would remove what the log can use.
-func (p *Proposer) knowsLevel() bool { return p.replica.Level() >= gate.MinLevel }
-
-// forLevel returns cmd, or a copy without its client id and its claim of a success if the log has not reached the level
-// for those. Callers send them at any level, and such a log has no use for them.
-func (p *Proposer) forLevel(cmd *gate.Command) *gate.Command {
-	level := p.replica.Level()
-	if level >= max(gate.ClientIDLevel, gate.SuccessClaimLevel) {
-		return cmd
-	}
-	without := *cmd
-	without.ClientID = 0
-	if op, ok := cmd.Op.(*gate.Release); ok {
-		release := *op
-		release.Claim = gate.ImplicitClaim
-		without.Op = &release
-	}
-	return &without
 }
 
 // refuseByRead returns the leader's refusal of an acquire that changes nothing if it is refused. It
@@ -117,8 +90,8 @@ func (p *Proposer) refuseByRead(ctx context.Context, cmd *gate.Command) (batcher
 // place in cmds, and then allDone. Neither may block.
 //
 // The commands share the first attempt, and so keep their order. ctx does not cancel that attempt: a
-// client may send its releases and disconnect. A command that needs another attempt, or must wait
-// for the level, continues on a goroutine of its own.
+// client may send its releases and disconnect. A command that needs another attempt continues on a
+// goroutine of its own.
 func (p *Proposer) ProposeAll(ctx context.Context, client string, cmds []*gate.Command,
 	done func(nth int, a batcher.Result), allDone func(),
 ) {
@@ -144,10 +117,6 @@ func (p *Proposer) ProposeAll(ctx context.Context, client string, cmds []*gate.C
 	}
 	valid, encoded := make([]*batcher.Proposal, 0, len(cmds)), make([]byte, 0, len(cmds)*usualCommandBytes)
 	for i, cmd := range cmds {
-		if !p.knowsLevel() && p.env.Spawn(func() { finish(i, p.Propose(context.WithoutCancel(ctx), client, cmd)) }) {
-			continue
-		}
-		cmd := p.forLevel(cmd)
 		if err := p.replica.Validate(cmd); err != nil {
 			finish(i, batcher.Result{Err: err})
 			continue

@@ -29,16 +29,11 @@ type servedBatch struct {
 
 // Serve puts the commands of another node into this node's queue, if it leads. A command that is not a
 // valid one of a client is refused alone: in the log, it would crash every node that applies it. The
-// parameters are those of cluster.Node.Serve.
-func (p *Proposer) Serve(ctx context.Context, kind byte, payload []byte, reply func([]byte, bool)) {
-	var (
-		commands [][]byte
-		first    router.Attempt
-	)
+// parameters are those of cluster.Node.Serve for rpc.KindProposeTagged.
+func (p *Proposer) Serve(ctx context.Context, payload []byte, reply func([]byte, bool)) {
+	var commands [][]byte
 	d := rpc.NewDecoder(payload)
-	if kind == rpc.KindProposeTagged {
-		first = router.AttemptCodec.Decode(d)
-	}
+	first := router.AttemptCodec.Decode(d)
 	for d.More() && len(commands) <= batcher.MaxCommands {
 		commands = append(commands, d.Bytes())
 	}
@@ -56,10 +51,8 @@ func (p *Proposer) Serve(ctx context.Context, kind byte, payload []byte, reply f
 	for i, encoded := range commands {
 		next := &proposals[i]
 		next.Encoded, next.Forwarded, next.Nth, next.Done = encoded, true, i, done
-		if kind == rpc.KindProposeTagged {
-			next.Term, next.Tag = first.Term, first.Tag
-			next.Tag.Number += uint64(i)
-		}
+		next.Term, next.Tag = first.Term, first.Tag
+		next.Tag.Number += uint64(i)
 		err := env.ErrNotApplied
 		if t != nil {
 			next.Command, err = p.decode(encoded)

@@ -155,7 +155,7 @@ func (w *Waiter) told(late batcher.Result) {
 func (w *Waiter) Resume() {
 	p, ctx := w.owner.proposer, context.Background()
 	w.mu.Lock()
-	resumed, acquire := *p.forLevel(w.cmd), *w.cmd.Op.(*gate.Acquire)
+	resumed, acquire := *w.cmd, *w.cmd.Op.(*gate.Acquire)
 	acquire.Resume = w.request
 	w.mu.Unlock()
 	resumed.Op = &acquire

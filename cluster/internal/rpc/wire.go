@@ -8,12 +8,8 @@ import (
 	"lockd/cluster/internal/env"
 )
 
-// The kinds of requests between nodes, as on the wire.
+// The kinds of requests between nodes, as on the wire. Earlier releases have used the number 1.
 const (
-	// KindPropose carries commands. The first frame of the response contains the result of each,
-	// and a late frame follows for each request that was queued. This build only receives it: a node of 0.9.0
-	// sends it until it has applied level 2.
-	KindPropose byte = 1
 	// KindRead carries a query.
 	KindRead byte = 2
 	// KindKeepalive carries session ids, each with its caller.
@@ -34,7 +30,8 @@ const (
 	KindHash byte = 10
 	// KindAccess carries a command for the registry of users.
 	KindAccess byte = 11
-	// KindProposeTagged is KindPropose with a term and the tag of the first command before it.
+	// KindProposeTagged carries a term, the tag of the first command, and the commands. The first frame of the
+	// response contains the result of each, and a late frame follows for each request that was queued.
 	KindProposeTagged byte = 12
 	// KindFence asks the leader of a term to refuse a node's commands up to a tag.
 	KindFence byte = 13

@@ -8,37 +8,32 @@ import (
 	"lockd/api"
 )
 
-func TestTheBreakDialogSaysWhatFollowsAtEachLevel(t *testing.T) {
+func TestTheBreakDialogSaysWhatFollows(t *testing.T) {
 	const (
 		waits   = ` Then The lock stays blocked until its owner has stopped, for 10 s at most\.`
 		nothing = `continues\.`
 	)
-	cases := []struct{ lockDelay, fields, level5, level6 string }{
-		{"0s", "", nothing, nothing + waits},
-		{"0s", `,"persistent":true`, nothing, nothing},
-		{"5s", `,"mode":"shared"`, nothing, nothing + waits},
-		{"5s", "", nothing + ` Then The lock stays blocked for 5 s first\.`,
-			nothing + waits + ` If it stops sooner, its lock delay of 5 s follows\.`},
-		{"10s", "", nothing + ` Then The lock stays blocked for 10 s first\.`,
-			nothing + ` Then The lock stays blocked for 10 s first\.`},
-		{"0s", `,"min_hold":"1h"`, "Its min-hold is cancelled, too, .* instead.", "Its min-hold stays, .*" + waits},
-		{"0s", `,"min_hold":"1h","until_success":true`, nothing, nothing + waits},
+	cases := []struct{ lockDelay, fields, says string }{
+		{"0s", "", nothing + waits},
+		{"0s", `,"persistent":true`, nothing},
+		{"5s", `,"mode":"shared"`, nothing + waits},
+		{"5s", "", nothing + waits + ` If it stops sooner, its lock delay of 5 s follows\.`},
+		{"10s", "", nothing + ` Then The lock stays blocked for 10 s first\.`},
+		{"0s", `,"min_hold":"1h"`, "Its min-hold stays, .*" + waits},
+		{"0s", `,"min_hold":"1h","until_success":true`, nothing + waits},
 	}
-	b := newBrowser(t)
-	for _, level := range []uint32{5, 6} {
-		n := newNodeAtLevel(t, level)
-		b.open(n.url)
-		for i, c := range cases {
-			var session api.SessionOpened
-			_ = api.Unmarshal(n.post("/v1/sessions", `{"ttl":"1h","lock_delay":%q}`, c.lockDelay), &session)
-			ref := fmt.Sprint("job-", i)
-			n.post("/v1/locks/acquire", `{"ref":%q,"run_id":"r","session":%q%s}`, ref, session.ID, c.fields)
-			b.show("ref=" + ref)
-			b.sees("#lock", "^"+ref+" .*Holder")
-			b.clickOn("Break …")
-			b.sees("dialog", ref+".*"+map[uint32]string{5: c.level5, 6: c.level6}[level]+" Token")
-			b.click("#action-cancel")
-		}
+	n, b := newPastNode(t, 0), newBrowser(t)
+	b.open(n.url)
+	for i, c := range cases {
+		var session api.SessionOpened
+		_ = api.Unmarshal(n.post("/v1/sessions", `{"ttl":"1h","lock_delay":%q}`, c.lockDelay), &session)
+		ref := fmt.Sprint("job-", i)
+		n.post("/v1/locks/acquire", `{"ref":%q,"run_id":"r","session":%q%s}`, ref, session.ID, c.fields)
+		b.show("ref=" + ref)
+		b.sees("#lock", "^"+ref+" .*Holder")
+		b.clickOn("Break …")
+		b.sees("dialog", ref+".*"+c.says+" Token")
+		b.click("#action-cancel")
 	}
 }
 

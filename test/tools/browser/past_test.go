@@ -2,7 +2,6 @@ package browser
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -16,8 +15,6 @@ import (
 	"lockd/api"
 	node "lockd/cluster"
 	"lockd/cluster/raftstore"
-	"lockd/fsm"
-	"lockd/gate"
 	"lockd/test/real"
 	"lockd/transport/httpapi"
 )
@@ -37,31 +34,6 @@ const pastNodeID = "n1-00000001"
 
 func newPastNode(t *testing.T, ago time.Duration) *pastNode {
 	n := startPastNode(t, ago, emptyStores())
-	n.awaitOK("/readyz")
-	return n
-}
-
-// newNodeAtLevel restores an empty table of an older level, because a new cluster begins at the highest.
-func newNodeAtLevel(t *testing.T, level uint32) *pastNode {
-	former, stores := fsm.New(fsm.Config{}), emptyStores()
-	raise := fsm.AppendCommand(nil, &gate.Command{Op: &gate.RaiseLevel{Level: level}})
-	former.Apply(&raft.Log{Index: 1, Term: 1, Data: fsm.AppendBatch(nil, &fsm.Batch{Commands: [][]byte{raise}})})
-	state, err := former.SuccessorState(0, 100, 1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	alone := raft.Configuration{Servers: []raft.Server{{ID: pastNodeID, Address: pastNodeID}}}
-	_, addresses := raft.NewInmemTransport("")
-	sink, err := stores.Snapshots.Create(raft.SnapshotVersionMax, state.Index, 1, alone, state.Index, addresses)
-	if err == nil {
-		err = errors.Join(state.Write(sink), sink.Close(), stores.Stable.SetUint64([]byte("CurrentTerm"), 1))
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	n := startPastNode(t, 0, stores)
-	n.awaitOK("/leader")
-	n.post("/v1/thaw", `{"now":true}`)
 	n.awaitOK("/readyz")
 	return n
 }

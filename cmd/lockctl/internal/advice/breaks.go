@@ -2,7 +2,6 @@ package advice
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"lockd/api"
@@ -11,17 +10,10 @@ import (
 	"lockd/cmd/lockctl/internal/render"
 )
 
-// keepsMinHoldLevel is the level from which a break leaves the holder's min-hold in effect (rule 20).
-const keepsMinHoldLevel = 6
-
 // BeforeBreak says what a person must know about the min-hold or the lock delay of h, before it is broken.
 func BeforeBreak(ctx context.Context, cluster *client.Client, n *locks.Entry, h api.Hold) (notes []string) {
 	hasMinHold := !h.MinHoldUntil.IsZero()
 	if !locks.HasEnded(h) {
-		if hasMinHold && !h.UntilSuccess && breakCancelsMinHold(ctx, cluster) {
-			notes = append(notes, fmt.Sprintf("warning: until \"lockctl upgrade finish\", breaking run %s also cancels "+
-				"its --min-hold, so the job can run again before %s", h.RunID, render.Time(h.MinHoldUntil)))
-		}
 		if h.KeepOnFailure > 0 && !h.Kept {
 			notes = append(notes, "a break keeps no lock, despite --keep-on-failure, so the next job can start")
 		}
@@ -38,14 +30,7 @@ func BeforeBreak(ctx context.Context, cluster *client.Client, n *locks.Entry, h 
 	return slices.Insert(notes, len(notes)-1, effect)
 }
 
-func breakCancelsMinHold(ctx context.Context, cluster *client.Client) bool {
-	ctx, cancel := context.WithTimeout(ctx, lookupTime)
-	defer cancel()
-	status, err := cluster.Status(ctx)
-	return err == nil && status.Level > 0 && status.Level < keepsMinHoldLevel
-}
-
-// AfterBreak says what still blocks n after the break of h. It reads that, because it depends on the cluster's level.
+// AfterBreak says what still blocks n after the break of h.
 func AfterBreak(ctx context.Context, cluster *client.Client, n *locks.Entry, h api.Hold) (notes []string) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTime)
 	defer cancel()

@@ -56,9 +56,7 @@ func remedyText(ctx context.Context, cluster *client.Client, p *api.Problem) str
 	for _, c := range p.Conflicts {
 		freezes = append(freezes, c.Freezes...)
 		for _, h := range c.Holders {
-			if !h.Freeze { // nodes of 0.9.0 add a false hold for a freeze
-				holds = append(holds, locks.Reference.Named(h.Ref, h))
-			}
+			holds = append(holds, locks.Reference.Named(h.Ref, h))
 		}
 	}
 	lines := Remedies(ctx, cluster, freezes, holds)

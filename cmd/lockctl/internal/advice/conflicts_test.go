@@ -33,8 +33,4 @@ func TestAFreezeIsExplainedAlikeWithAndWithoutAFalseHold(t *testing.T) {
 			t.Errorf("%q lacks %q", text, want)
 		}
 	}
-	falseHold := api.Hold{Freeze: true, Ref: "prod", RunID: "freeze:a", Token: 7, Mode: api.Exclusive, Scope: api.Tree}
-	if got := explain(falseHold); got != text {
-		t.Errorf("with the false hold of 0.9.0:\n%s\nwithout it:\n%s", got, text)
-	}
 }

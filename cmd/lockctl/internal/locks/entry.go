@@ -67,11 +67,9 @@ func OfKey(k *api.KeyState) *Entry {
 
 // OfLock returns the entry of a reference. It shares its holds and requests with l.
 func OfLock(l *api.LockState) *Entry {
-	isFalseHold := func(h api.NamedHold) bool { return h.Freeze } // nodes of 0.9.0 add one for a freeze
 	return &Entry{
 		Kind: Reference, Name: l.Ref, HoldersAndWaiters: &l.HoldersAndWaiters, Freezes: l.Freezes,
-		CoveredBy: slices.DeleteFunc(slices.Clone(l.CoveredBy), isFalseHold),
-		Limit:     l.Limit, Answer: l,
+		CoveredBy: l.CoveredBy, Limit: l.Limit, Answer: l,
 	}
 }
 

@@ -114,12 +114,19 @@ func (s *Service) Restart(ctx context.Context, socket string, isService bool, ch
 	return err
 }
 
-// checkLevel returns an error if the node runs a release beside which this build cannot run.
+// checkLevel returns an error if this build cannot serve at the cluster's level. A single node of an earlier release
+// has no other way to raise it than to restart.
 func checkLevel(s *api.Status) error {
+	const stopAll = "stop all nodes, upgrade them together, and start them again"
 	isTooOld := func(m api.Member) bool { return m.ID == s.Node && m.MaxLevel < gate.MinLevel }
-	if len(s.Members) > 1 && slices.ContainsFunc(s.Members, isTooOld) {
-		return errors.New("the nodes run a release before 0.5.0, beside which this one cannot run; " +
-			"stop all nodes, upgrade them together, and start them again")
+	switch {
+	case s.Level >= gate.MinLevel, s.CatchingUp:
+		return nil
+	case !slices.ContainsFunc(s.Members, isTooOld):
+		return fmt.Errorf("the cluster is at level %d, and this release needs level %d; first run "+
+			"`lockctl upgrade finish`, or else %s", s.Level, gate.MinLevel, stopAll)
+	case len(s.Members) > 1:
+		return errors.New("the nodes run a release before 0.10.0, beside which this one cannot run; " + stopAll)
 	}
 	return nil
 }

@@ -24,8 +24,8 @@ func refuseStale(q *readmodel.Query, a Response) Response {
 	if checked.Valid {
 		return a
 	}
-	p := api.NewProblem(api.CodeNotHeld, fmt.Sprintf("no hold on %s has the token %d, so stop the work that uses it "+
-		`(before 0.10.0, this was status 200 with "valid": false)`, q.Text, q.Number))
+	p := api.NewProblem(api.CodeNotHeld, fmt.Sprintf("no hold on %s has the token %d, so stop the work that uses it",
+		q.Text, q.Number))
 	p.Result, p.Current, p.Highest = api.NotHeld, checked.Current, checked.Highest
 	if q.Kind == gate.Key {
 		p.Key = q.Text

@@ -69,7 +69,7 @@ type Query struct {
 // IsList reports whether the response contains a list that can fill a page, or may need a long search.
 func (q *Query) IsList() bool {
 	switch q.Op {
-	case OpName, OpNames, OpRun, OpSessions, OpBreaks, OpLosses, OpUsers, OpResources, OpResourcesByWord,
+	case OpName, OpNames, OpRun, OpSessions, OpBreaks, OpLosses, OpUsers, OpResources,
 		OpFreezes, OpWork, OpHistory, OpTimeline:
 		return true
 	}
@@ -171,7 +171,7 @@ func (t *tableReader) answer(q *Query) any {
 		return t.breaks(q)
 	case OpLosses:
 		return t.losses(q)
-	case OpResources, OpResourcesByWord:
+	case OpResources:
 		return t.resources(q)
 	case OpFreezes:
 		return t.freezeList(q)

@@ -9,9 +9,6 @@ import (
 	"lockd/gate"
 )
 
-// OpResourcesByWord is what a follower of 0.9.0 calls OpResources if a condition is LABEL~=WORD.
-const OpResourcesByWord Op = "resources_by_word"
-
 func useCounts(n gate.UseCounts) api.UseCounts {
 	return api.UseCounts{Free: n[gate.Free], InUse: n[gate.InUse], OutOfService: n[gate.OutOfService]}
 }

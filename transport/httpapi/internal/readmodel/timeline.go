@@ -1,7 +1,6 @@
 package readmodel
 
 import (
-	"fmt"
 	"strconv"
 
 	"lockd/api"
@@ -23,16 +22,7 @@ func (t *tableReader) timeline(q *Query) any {
 		Name: q.name(), Scope: q.Scope, Since: q.Since, Until: q.Until, Before: q.Number, Reader: q.Caller.User,
 		Most: q.Limit,
 	}
-	completeSince, ok := t.view.SpansCompleteSince(ask, now)
-	if !ok {
-		p := api.NewProblem(api.CodeInvalidRequest, fmt.Sprintf(
-			"the long history needs level 4, and the cluster is at "+
-				"level %d; upgrade all nodes, then run `lockctl upgrade finish`",
-			t.view.Counters().Level()))
-		p.Level = 4
-		return p
-	}
-	page := api.Timeline{CompleteSince: WallTime(completeSince), Now: WallTime(now)}
+	page := api.Timeline{CompleteSince: WallTime(t.view.SpansCompleteSince(ask, now)), Now: WallTime(now)}
 	if q.Number == 0 {
 		page.Ongoing, page.MoreOngoing = t.ongoing(ask)
 	}
