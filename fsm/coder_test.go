@@ -31,6 +31,7 @@ func anything[T any]() *rapid.Generator[T] {
 			reflect.TypeFor[*gate.Hold](): rapid.Deferred(func() *rapid.Generator[any] {
 				return rapid.Map(anything[gate.Hold](), func(x gate.Hold) any { return &x })
 			}),
+			reflect.TypeFor[gate.Verdict]():      rapid.Map(upTo(3), func(x uint8) any { return gate.Verdict(x) }),
 			reflect.TypeFor[gate.SuccessClaim](): rapid.Map(upTo(2), func(x uint8) any { return gate.SuccessClaim(x) }),
 			reflect.TypeFor[[]gate.Want]():       nonEmpty[gate.Want](),
 			reflect.TypeFor[[]gate.Give]():       nonEmpty[gate.Give](),
@@ -217,6 +218,10 @@ func TestEncodingsOfLevel6EqualTheGoldenFiles(t *testing.T) {
 	checkGolden(t, "level6_ending_unfinished", encode(nil, ending, endingFields))
 	track := &gate.TrackRecord{Name: name, CancelledAt: 7, Cancellation: "exit 143"}
 	checkGolden(t, "level6_track_record", encode(nil, track, trackRecordFields))
+}
+
+func TestEncodingsOfLevel7EqualTheGoldenFiles(t *testing.T) {
+	checkGolden(t, "level7_result", AppendResult(nil, &gate.Result{Code: gate.Released, Verdict: gate.Neither}))
 }
 
 func TestEncodingsOfLevel4EqualTheGoldenFiles(t *testing.T) {

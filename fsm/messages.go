@@ -365,6 +365,7 @@ func resultFields(c *coder, x *gate.Result) {
 	messages(c, 29, &x.Freezes, freezeFields)
 	integer(c, 30, &x.BuildNumber)
 	boolean(c, 31, &x.SameRun)
+	enum(c, 32, &x.Verdict, gate.Neither)
 }
 
 func grantFields(c *coder, x *gate.Grant) {

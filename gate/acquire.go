@@ -26,6 +26,19 @@ func (t *Table) acquire(cmd *Command, op *Acquire) Result {
 	if refusal, ok := t.checkAcquire(cmd, op); !ok {
 		return refusal
 	}
+	// The search for a place mostly costs more than the looks at the run's holds before it, and then pays for them.
+	price := duplicatePrice(&t.state, Owner{cmd.Caller.User, op.Run}, op.Wants, &op.Attributes)
+	left, isAffordable := t.budget.search.after(price)
+	if !isAffordable {
+		return t.tooCostly(&Request{Run: op.Run, Attributes: op.Attributes})
+	}
+	result := t.acquireWithin(cmd, op)
+	t.budget.search.limitTo(left)
+	return result
+}
+
+// acquireWithin is acquire for one that the caller may send, and that the entry can afford to look at.
+func (t *Table) acquireWithin(cmd *Command, op *Acquire) Result {
 	r, heldLimit := t.newRequest(cmd, op)
 	if r == nil {
 		return Result{Code: LimitMismatch, Run: op.Run, Limit: heldLimit}
@@ -58,6 +71,10 @@ func (t *Table) decide(cmd *Command, op *Acquire, r *Request, c claim) Result {
 	joins := repeats && !isTry // rule 6
 	switch {
 	case len(c.Wants) < c.needs() && !joins: // rule 26
+		t.budget.search.chargeNoMatch(r)
+		if t.budget.search.isSpent() && t.budget.isWorthRetrying(r) {
+			return t.tooCostly(r)
+		}
 		return t.noMatch(op, c)
 	case op.Extend && !repeats && c.notHeld() != nil: // rule 22
 		return Result{Code: NotHeld, Run: op.Run, Missing: c.notHeld()}
@@ -143,9 +160,11 @@ func (t *Table) take(op *Acquire, c claim) Result {
 	waiting := t.requestOf(c.Owner())
 	if waiting != nil {
 		t.budget.search.chargeRequeue(waiting)
-		if t.budget.search.isSpent() && t.budget.isWorthRetrying(c.Request) {
+		left, isAffordable := t.budget.search.after(requeuedSelectorPrice(&t.state, waiting))
+		if !isAffordable && t.budget.isWorthRetrying(c.Request) {
 			return t.tooCostly(c.Request)
 		}
+		defer t.budget.search.limitTo(left)
 	}
 	if more := c.newHolds(); more > 0 && t.tooManyHolds(more, accountOf(c.Caller.User, &op.Client)) {
 		return Result{Code: Overloaded, Run: op.Run}

@@ -117,3 +117,18 @@ const (
 	// Rule 29: a resource remembers that its last job was neither a success nor a failure.
 	cancellationsAreTracked behaviour = 6
 )
+
+// Level 7
+const (
+	// Rule 24: a break keeps a hold as a failure does (keep_broken.go).
+	breaksKeepHolds behaviour = 7
+	// Rule 28: a nested request that could get its names beside all waiting runs is not searched for a cycle.
+	nestedSearchEndsEarly behaviour = 7
+	// The lines of selectors that a search passes have a price. So have the labels that a refusal lists, and the pool
+	// of a waiting selector whose run takes another name.
+	selectorLooksAreCharged behaviour = 7
+	// Rule 32: to look for a duplicate among a run's holds has a price, and a costly admission is left to a task.
+	duplicateLooksAreCharged behaviour = 7
+	// Rule 29: the result of a release has the Verdict.
+	releasesTellVerdict behaviour = 7
+)

@@ -40,6 +40,8 @@ const (
 	selectorCheckLooks = 8
 	// scannedPerLook is how many resources a sampler can match in one look.
 	scannedPerLook = 4
+	// linesPerLook is how many lines of selectors can be passed in one look.
+	linesPerLook = 16
 	// repliesPerStep is how many stored replies of a session add one step to the price of storing another.
 	repliesPerStep = 128
 	// holdsPerStep is how many of a run's own holds can be passed over in one step.
@@ -135,7 +137,9 @@ func (b *budget) mostSkipped() int {
 	return 0
 }
 
-func (b *budget) chargeSkipped(f *frozenFilter) { b.spendLooks(f.spent()) }
+func (b *budget) chargeSkipped(f *frozenFilter) {
+	b.spendLooks(f.spent() + f.spentOnLines()/linesPerLook)
+}
 
 // chargeShortlist is for making the claim, if that is one of a shortlist.
 func (b *budget) chargeShortlist(c claim) { b.spendLooks(shortlistLooks(c)) }
@@ -155,6 +159,27 @@ func (b *budget) spendLooks(looks int) {
 	b.steps -= b.looks / looksPerStep
 	b.looks %= looksPerStep
 }
+
+// admissionSteps returns the price of finding out which of a run's deferred requests may enter the queue, and of
+// resolving their selectors.
+func (b *budget) admissionSteps(deferred ...*Request) int {
+	if !b.table.has(duplicateLooksAreCharged) {
+		return 0
+	}
+	holds := 0
+	for _, r := range deferred {
+		resolving := b.table.resourcesToScan(r) / duplicateLooksPerHold
+		holds += max(resolving, duplicatePrice(b.table, r.Owner(), r.Wants, &r.Attributes))
+	}
+	return holds / holdsPerStep
+}
+
+// affordsAdmission reports whether the entry can pay for chargeAdmission. It always can for small runs and pools.
+func (b *budget) affordsAdmission(deferred ...*Request) bool {
+	return b.admissionSteps(deferred...) <= max(0, b.steps)
+}
+
+func (b *budget) chargeAdmission(deferred ...*Request) { b.steps -= b.admissionSteps(deferred...) }
 
 // beginImmediateReview lets mayReview go by reviewSteps until endImmediateReview.
 func (b *budget) beginImmediateReview() { b.reviewFloor = b.steps - b.reviewSteps }

@@ -54,6 +54,10 @@ const (
 	selectionPercent = 75
 	// scannedPerHold is how many records resolve can scan for the price of a hold.
 	scannedPerHold = 32
+	// alikeLooks is the price of earliestAlike, in looks at a line.
+	alikeLooks = 4
+	// duplicateLooksPerHold is how many holds or resources the check for a duplicate looks at for the price of a hold.
+	duplicateLooksPerHold = 4
 	// requeuedNamePrice is that of each name of a request that leaves the queue and enters it again, in the unit of
 	// finePrices. It is no field of those, because it counts from the command that raises the level, and they from
 	// the next entry.
@@ -163,10 +167,61 @@ func (b *searchBudget) chargeKnownHold() { b.left -= b.prices.knownHold }
 // mostSkipped returns the looks that a frozenFilter may take.
 func (b *searchBudget) mostSkipped() int { return min(b.left/b.prices.knownHold, maxSkipped) }
 
-func (b *searchBudget) chargeSkipped(f *frozenFilter) { b.left -= f.spent() * b.prices.knownHold }
+func (b *searchBudget) chargeSkipped(f *frozenFilter) {
+	b.left -= (f.spent() + f.spentOnLines()) * b.prices.knownHold
+}
 
 // chargeWaitersOf is for looking for requests at the name of h, and at each reference above it.
 func (b *searchBudget) chargeWaitersOf(h *Hold) { b.spendHolds(1 + strings.Count(h.Name.Text, "/")) }
+
+// chargeLines is for the lines of selectors that a search for the first request has looked at.
+func (b *searchBudget) chargeLines(first *earliest) {
+	if b.table.has(selectorLooksAreCharged) {
+		b.left -= first.lineLooks * b.prices.knownHold
+	}
+}
+
+// chargeNoMatch is for listing the labels below the base of r.
+func (b *searchBudget) chargeNoMatch(r *Request) {
+	if b.table.has(selectorLooksAreCharged) {
+		b.left -= b.table.resourcesToScan(r) * b.prices.knownHold
+	}
+}
+
+// duplicatePrice returns the price, in holds, of finding out whether a request for wants is a duplicate, and what
+// its run holds of them.
+func duplicatePrice(table *state, run Owner, wants []Want, a *Attributes) int {
+	if !table.has(duplicateLooksAreCharged) || !table.holdsAny(run) {
+		return 0
+	}
+	records := 0
+	for _, w := range wants {
+		if a.Select != "" {
+			records += table.resourceCountBelow(w.Name)
+		}
+		if a.Select != "" || table.joined(run, w).Scope == Tree {
+			records += table.holdCountBelow(run, w.Name)
+		}
+	}
+	return min(records, maxScanned) / duplicateLooksPerHold
+}
+
+// requeuedSelectorPrice returns the price, in holds, of deciding anew on the whole pool of a waiting request.
+func requeuedSelectorPrice(table *state, r *Request) int {
+	if !table.has(selectorLooksAreCharged) {
+		return 0
+	}
+	return table.resourcesToScan(r) * selectionPercent / 100
+}
+
+// after returns what will be left at most after work of that price, in holds. ok is false if too little is left.
+func (b *searchBudget) after(price int) (left int, ok bool) {
+	left = b.left - price*b.prices.hold
+	return left, left >= 0
+}
+
+// limitTo charges as much more as it takes for no more than left to remain.
+func (b *searchBudget) limitTo(left int) { b.left = min(b.left, left) }
 
 // chargeMove is for a request that must go ahead of the one that is being placed.
 func (b *searchBudget) chargeMove(r *Request) {

@@ -15,8 +15,8 @@ type claim struct {
 	own []*Hold
 	// leftOver says that the request or one of these is still to be ended.
 	leftOver bool
-	// barred are those of own that the request cannot take over now (takeover.go).
-	barred []*Hold
+	// barred says which of own the request cannot take over now (takeover.go). It is nil if there is none.
+	barred []bool
 	// frozen skips the requests that are not in its way. A function that looks at the queue sets it.
 	frozen *frozenFilter
 }
@@ -36,7 +36,10 @@ func (s *state) claimOf(r *Request) claim {
 		}
 		c.leftOver = c.leftOver || s.isLeftOver(own.Session)
 		if s.isBarred(r, own) {
-			c.barred = append(c.barred, own)
+			if c.barred == nil {
+				c.barred = make([]bool, len(r.Wants))
+			}
+			c.barred[i] = true
 		}
 		if joined := own.join(w); joined != w {
 			if &c.joinedWants[0] == &r.Wants[0] {
@@ -56,7 +59,7 @@ func (s *state) claimOf(r *Request) claim {
 // has reports whether the run holds the i-th want already, as strongly. The run need not
 // wait for such a want.
 func (c claim) has(i int) bool {
-	return c.own[i] != nil && c.own[i].strength() == c.joinedWants[i] && !slices.Contains(c.barred, c.own[i])
+	return c.own[i] != nil && c.own[i].strength() == c.joinedWants[i] && (c.barred == nil || !c.barred[i])
 }
 
 // held reports whether the run holds all of the claim already.
@@ -237,10 +240,15 @@ func (s *state) hasBlockingHold(r *Request, w Want) bool {
 func (s *state) ownBelow(c claim) (count int) {
 	for i, w := range c.joinedWants {
 		if w.Scope == Tree && !c.has(i) {
-			count += s.holdsByRun.Count(runKey{c.Owner(), Name{Reference, w.Name.Text + "/"}}, runKey{c.Owner(), Name{Reference, w.Name.Text + afterSlash}})
+			count += s.holdCountBelow(c.Owner(), w.Name)
 		}
 	}
 	return count
+}
+
+func (s *state) holdCountBelow(run Owner, top Name) int {
+	from, to := Name{Reference, top.Text + "/"}, Name{Reference, top.Text + afterSlash}
+	return s.holdsByRun.Count(runKey{run, from}, runKey{run, to})
 }
 
 // earliest finds the request that stands first in the queue, apart from that of one run.
@@ -251,6 +259,8 @@ type earliest struct {
 	frozen *frozenFilter
 	want   Want
 	end    Place
+	// lineLooks counts what the searches for lines of selectors have looked at.
+	lineLooks int
 }
 
 // earliestAgainst begins a search for the first request that is in the way of one want of the claim.

@@ -97,6 +97,10 @@ func (t *Table) endTimer(kind TimerKind, token uint64) bool {
 	if !found {
 		return false
 	}
+	if h.IsToBeKept() {
+		t.woken.stopped = append(t.woken.stopped, token)
+		return true
+	}
 	if h.HoldFor > 0 {
 		how := holdEnd{end: EndReleased, isTimedOut: true}
 		if h.Keep != nil { // no person has dealt with the failure, so the next holder is told

@@ -51,7 +51,7 @@ func (p *pair) apply(cmd *gate.Command, now gate.Wall) (gate.Outcome, error) {
 	got := p.table.Apply(cmd, now)
 	want := p.model.Apply(cmd, now)
 	if got.Result.Kept && cmd.Seq != 0 {
-		before++ // a release must go on when memory is short, although no hold makes room for this reply
+		before++ // a release or a break must go on when memory is short, although no hold makes room for this reply
 	}
 	if after := p.weight(); after > before && !grows {
 		return want, fmt.Errorf("%w: the table grew from %d to %d with a command that never lets it grow", errDiffer, before, after)
@@ -68,7 +68,7 @@ func (p *pair) weight() int {
 	view := p.table.Snapshot()
 	count := view.Size().Replies
 	for h := range view.AllHolds() {
-		if h.Run != "" { // no lock delay
+		if h.Run != "" || h.IsToBeKept() { // no lock delay
 			count++
 		}
 	}

@@ -33,3 +33,12 @@ func (t *Table) WithLargePools() *Table {
 
 // Copy returns a table with the same records, and the usual limits.
 func (t *Table) Copy() *Table { return rebuild(t.Snapshot()) }
+
+// ApplyCounted is Apply that also returns the looks which the entry has taken at the table's indexes, and what it was
+// charged, in holds.
+func (t *Table) ApplyCounted(cmd *Command) (_ Outcome, looks, charged int) {
+	t.epoch.Looks = &looks
+	defer func() { t.epoch.Looks = nil }()
+	out, search := t.Apply(cmd, 1), &t.budget.search
+	return out, looks, (MaxSteps-t.budget.steps)*holdsPerStep + MaxSearch - search.left/search.prices.hold
+}

@@ -31,6 +31,35 @@ func (s *state) passesFreezesOn(r *Request, frozen Name) bool {
 	if r.goesThrough(frozen.Text) && s.policy.MayBreak(r.Caller.User, frozen) {
 		return true
 	}
+	memo := r.work
+	if memo == nil || memo.hash != s.hash {
+		return s.belongsToWorkIn(r, frozen)
+	}
+	belongs, isKnown := memo.belongs[frozen.Text]
+	if !isKnown {
+		belongs = s.belongsToWorkIn(r, frozen)
+		memo.belongs[frozen.Text] = belongs
+	}
+	return belongs
+}
+
+// A workMemo spares a resolved request the looks at its runs' holds for each resource of its pool.
+type workMemo struct {
+	// hash is that of the records for which belongs is right.
+	hash uint64
+	// belongs has the results of belongsToWorkIn, by reference.
+	belongs map[string]bool
+}
+
+// newWorkMemo returns nil if there is no freeze.
+func (s *state) newWorkMemo() *workMemo {
+	if s.freezes.isEmpty() {
+		return nil
+	}
+	return &workMemo{s.hash, make(map[string]bool)}
+}
+
+func (s *state) belongsToWorkIn(r *Request, frozen Name) bool {
 	for run := range r.runAndOuterRuns {
 		if s.worksIn(run, frozen) {
 			return true
@@ -91,6 +120,8 @@ type frozenFilter struct {
 	// looks counts the names of the requests that it has skipped. Once they exceed mostLooks, it skips no more:
 	// that may keep a request waiting, but lets none pass another.
 	looks, mostLooks int
+	// lineLooks adds up those of the searches that have used the filter, so that its owner can charge for them.
+	lineLooks int
 }
 
 // newFrozenFilter returns nil if there can be nothing to skip.
@@ -103,7 +134,7 @@ func (s *state) newFrozenFilter(mostLooks int) *frozenFilter {
 
 // reuse is newFrozenFilter in the memory of f, so that freezes cost other acquires no allocation.
 func (f *frozenFilter) reuse(s *state, mostLooks int) *frozenFilter {
-	if s.freezes.isEmpty() || s.requestsByNumber.Len() == 0 {
+	if s.freezes.isEmpty() && !s.hasSelectors() || s.requestsByNumber.Len() == 0 {
 		return nil
 	}
 	*f = frozenFilter{state: s, mostLooks: mostLooks}
@@ -117,11 +148,24 @@ func (f *frozenFilter) spent() int {
 	return f.looks
 }
 
+func (f *frozenFilter) noteLines(search *earliest) {
+	if f != nil {
+		f.lineLooks += search.lineLooks
+	}
+}
+
+func (f *frozenFilter) spentOnLines() int {
+	if f == nil || !f.state.has(selectorLooksAreCharged) {
+		return 0
+	}
+	return f.lineLooks
+}
+
 func (f *frozenFilter) isSpent() bool { return f != nil && f.looks > f.mostLooks }
 
 // skips reports whether x, which an index lists against w, is not in its way.
 func (f *frozenFilter) skips(x queueEntry, w Want) bool {
-	if f == nil || f.isSpent() {
+	if f == nil || f.isSpent() || f.state.freezes.isEmpty() {
 		return false
 	}
 	isFrozen, looks := f.state.isFrozenEntry(x, w)

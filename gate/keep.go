@@ -110,17 +110,21 @@ func (t *Table) keep(ended *Hold, keep *Keep, delay time.Duration) {
 	h.Keep, h.Reason = keep, keep.Reason
 	h.Unrepaired = nil
 	h.Waited = 0
-	length := keep.For
-	if length > 0 && h.Window != nil && h.HoldFor == 0 {
-		length = max(length, h.Window.Length)
-	}
-	if length > 0 {
-		length = max(length, delay)
-	}
-	t.setEnd(&h, length, h.Token)
+	t.setEnd(&h, keep.lengthAfter(ended, delay), h.Token)
 	t.noteService(&h)
 	t.putHold(&h)
 	t.grantEvent(&h)
+}
+
+// lengthAfter returns the HoldFor of the hold that is kept in the place of ended, which would have had that lock delay.
+func (k *Keep) lengthAfter(ended *Hold, delay time.Duration) time.Duration {
+	switch {
+	case k.For == 0:
+		return 0
+	case ended.Window != nil && ended.HoldFor == 0:
+		return max(k.For, delay, ended.Window.Length)
+	}
+	return max(k.For, delay)
 }
 
 // setEnd has a hold, which is not in the table, end after length, or with zero never. timer identifies the

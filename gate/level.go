@@ -7,7 +7,7 @@ import "slices"
 // CONTRIBUTING.md has the recipe for a new level.
 
 // MaxLevel is the highest level that this build knows.
-const MaxLevel = 6
+const MaxLevel = 7
 
 // MinLevel is the lowest level at which this build serves. It replays the logs of all levels, but its leader raises
 // a lower one before it takes a request. So only this package and fsm know what the lower levels lack.

@@ -49,6 +49,7 @@ func (m *model) release(session gate.SessionID, op *gate.Release) gate.Result {
 	if refusal.Missing != nil {
 		return refusal
 	}
+	result.Verdict = gate.Neither
 	for i, h := range given {
 		if slices.ContainsFunc(given[:i], func(x gate.Hold) bool { return x.Token == h.Token }) {
 			continue // named twice
@@ -59,6 +60,9 @@ func (m *model) release(session gate.SessionID, op *gate.Release) gate.Result {
 		bySession := !session.IsZero() && session == h.Session
 		m.keep = m.keepOf(h, op.Failure, !op.NoKeep, bySession, op.Failure == "" && !op.Unfinished)
 		m.verdict = m.verdictOf(h, op, session)
+		if m.verdict != 0 {
+			result.Verdict = m.verdict
+		}
 		if u := unrepaired(h); u != nil && op.Unfinished && op.Failure == "" {
 			m.failure = u.Failure
 		}
@@ -170,6 +174,10 @@ func (m *model) breakHold(op *gate.Break) gate.Result {
 			s.Lost++
 			m.loser = *s
 		}
+		if h.Run != "" && !op.Lift && !h.IsKept() {
+			m.keep = m.keepOf(h, "it was broken", true, false, false)
+		}
+		isKept := m.keep != nil
 		m.endHold(h, map[bool]gate.End{false: gate.EndBroken, true: gate.EndReleased}[op.Lift],
 			&gate.Breaker{Reason: op.Reason, Client: op.Client})
 		if h.Stopping != nil {
@@ -186,7 +194,7 @@ func (m *model) breakHold(op *gate.Break) gate.Result {
 		}
 		return gate.Result{
 			Code: gate.Broken, Run: h.Run, Session: h.Session,
-			Grants: []gate.Grant{grantOf(h)},
+			Grants: []gate.Grant{grantOf(h)}, Kept: isKept,
 		}
 	}
 	return gate.Result{Code: gate.NotHeld, Missing: []gate.Name{op.Name}}
@@ -245,11 +253,61 @@ func (m *model) endHold(h gate.Hold, end gate.End, by *gate.Breaker) {
 	if bad(end) {
 		h.Delay = s.LockDelay
 	}
-	if keep != nil {
+	switch {
+	case keep == nil:
+		m.block(h, end)
+	case end == gate.EndBroken && !h.Session.IsZero():
+		m.blockUntilKept(h, *keep)
+	default:
 		m.keepOn(h, keep)
-		return
 	}
-	m.block(h, end)
+}
+
+// blockUntilKept is rule 24 for a broken job. The kept hold stands for the lock delay and the window.
+func (m *model) blockUntilKept(h gate.Hold, keep gate.Keep) {
+	if keep.For > 0 {
+		keep.For = max(keep.For, h.Delay, cmp.Or(h.Window, new(gate.Window)).Length)
+	}
+	h.Keep, h.Delay, h.Window = &keep, 0, nil
+	m.block(h, gate.EndBroken)
+	m.toKeep[h.Token] = false
+}
+
+// keepStopped gives the broken jobs that have let go their kept holds.
+func (m *model) keepStopped() {
+	var runs []string
+	for _, h := range those(m.holds, func(h gate.Hold) bool { return m.toKeep[h.Token] }) {
+		delete(m.toKeep, h.Token)
+		m.endHold(h, gate.EndReleased, nil)
+		h.Run, h.Ended, h.Delay, h.Stopping = h.Stopping.Run, 0, 0, nil
+		if _, has := m.held(h.Run, h.Name); has {
+			continue
+		}
+		m.keepOn(h, h.Keep)
+		r, waits := m.waiting(h.Run)
+		isTooLow := h.Mode == gate.Shared && r.Limit != 0 && (h.Limit == 0 || r.Limit < h.Limit)
+		if waits && wantsName(h.Name)(m.asked(r)) && (isTooLow || h.Name.Kind == gate.Key && r.Limit != h.Limit) {
+			m.leave(r)
+			m.answer(r, gate.Result{Code: gate.LimitMismatch, Run: r.Run, Limit: h.Limit}, nil)
+		}
+		if !slices.Contains(runs, h.Run) {
+			runs = append(runs, h.Run)
+		}
+	}
+	for _, run := range runs {
+		if r, waits := m.waiting(run); waits {
+			m.lineUpOrRefuse(r)
+		}
+	}
+}
+
+// noteStopped reports whether h is to be kept, and has that done after the command.
+func (m *model) noteStopped(h gate.Hold) bool {
+	_, isToBeKept := m.toKeep[h.Token]
+	if isToBeKept {
+		m.toKeep[h.Token] = true
+	}
+	return isToBeKept
 }
 
 // stopWait is how long a break waits for the holder (rule 33).
@@ -296,6 +354,9 @@ func (m *model) letGoAll(session gate.SessionID) {
 }
 
 func (m *model) letGo(h gate.Hold) {
+	if m.noteStopped(h) {
+		return
+	}
 	h.Delay, h.Stopping = h.Stopping.LockDelay, nil
 	m.putHold(h)
 	m.timer(gate.LockDelay, h.Token, h.Delay)
@@ -409,8 +470,11 @@ func (m *model) expire(op *gate.Expire) gate.Result {
 	}
 	for _, h := range slices.Clone(m.holds) {
 		if h.Delay > 0 && slices.Contains(op.Delays, h.Token) {
-			h.Delay, h.Stopping = 0, nil
 			result.Count++
+			if m.noteStopped(h) {
+				continue
+			}
+			h.Delay, h.Stopping = 0, nil
 		}
 		if h.Window != nil && slices.Contains(op.Windows, h.Window.Token) {
 			h.Window = nil

@@ -33,6 +33,8 @@ type model struct {
 	damage map[gate.Name]gate.Ending
 	// downgraded are the tokens of holds that were writers while their name had damage.
 	downgraded map[uint64]bool
+	// toKeep has the tokens of the broken holds that are to be kept, and says whether their jobs have let go.
+	toKeep map[uint64]bool
 	// lateCycles has isCycle as it was when the waiting request with that number was refused as a deadlock.
 	lateCycles map[uint64]func([]string) bool
 
@@ -68,7 +70,7 @@ func newModel() *model {
 	return &model{
 		replies: map[uint64]*replies{}, endings: map[gate.Name][]gate.Ending{}, resources: map[string]gate.Labels{},
 		tracks: map[gate.Name]gate.TrackRecord{}, builds: map[gate.Name]uint64{},
-		damage: map[gate.Name]gate.Ending{}, downgraded: map[uint64]bool{},
+		damage: map[gate.Name]gate.Ending{}, downgraded: map[uint64]bool{}, toKeep: map[uint64]bool{},
 		lateCycles: map[uint64]func([]string) bool{},
 	}
 }
@@ -255,6 +257,7 @@ func (m *model) perform(cmd *gate.Command) gate.Result {
 // settle grants, first in the queue first, as long as any waiting request is
 // grantable, and ends private sessions that have nothing left.
 func (m *model) settle() {
+	m.keepStopped()
 	for {
 		m.admitAll()
 		m.closeEmptyPrivate()

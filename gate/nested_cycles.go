@@ -27,6 +27,9 @@ func (p *placing) findNestedCycle(c claim) {
 	}
 	onHeap := *p // so that p can stay on the stack of each request that has no such cycle to look for
 	n := nestedSearch{placing: &onHeap, awaitedBy: make(map[Owner][]Owner)}
+	if p.state.has(nestedSearchEndsEarly) && n.couldGoAnyway(c, others) {
+		return
+	}
 	n.add(c)
 	for _, r := range others {
 		n.add(p.state.claimOf(r))
@@ -34,6 +37,18 @@ func (p *placing) findNestedCycle(c claim) {
 	if isStuck := n.reduce(); isStuck && !p.isTooLarge() {
 		p.cycle = n.cycle()
 	}
+}
+
+// couldGoAnyway reports whether c would get its names even if the runs of all these requests, and those around them,
+// kept their holds. That is nearly always so in a large pool, and spares resolving each of the others.
+func (n *nestedSearch) couldGoAnyway(c claim, others []*Request) bool {
+	stuck := make(map[Owner]bool)
+	for _, r := range append(others, c.Request) {
+		for run := range r.runAndOuterRuns {
+			stuck[run] = true
+		}
+	}
+	return n.couldGo(demand{c, make([]opening, len(c.Wants))}, stuck)
 }
 
 func (n *nestedSearch) add(c claim) {
@@ -103,13 +118,21 @@ func (n *nestedSearch) cycle() []*Hold {
 		path []*Hold
 	}
 	seen := make(map[Owner]bool)
+	awaited := make(map[Owner][]claim) // what each run waits for: its own request, and those nested in it
+	for _, x := range n.remaining {
+		for _, run := range append([]Owner{x.Owner()}, n.awaitedBy[x.Owner()]...) {
+			awaited[run] = append(awaited[run], x.claim)
+		}
+	}
 	var found []*Hold
 	for queue := []step{{claim: n.remaining[0].claim}}; len(queue) > 0 && found == nil; queue = queue[1:] {
 		from := queue[0]
 		n.blockers(from.claim, func(h *Hold) {
-			for _, x := range n.remaining {
+			next := awaited[h.Owner()]
+			delete(awaited, h.Owner())
+			for _, x := range next {
 				run := x.Owner()
-				if seen[run] || run != h.Owner() && !slices.Contains(n.awaitedBy[run], h.Owner()) {
+				if seen[run] {
 					continue
 				}
 				seen[run] = true
@@ -120,7 +143,7 @@ func (n *nestedSearch) cycle() []*Hold {
 				if run == n.run {
 					found = path
 				}
-				queue = append(queue, step{x.claim, path})
+				queue = append(queue, step{x, path})
 			}
 		})
 	}

@@ -113,16 +113,19 @@ func (s *state) turnOf(run Owner, search *searchBudget) (turn uint64, known bool
 		if search.isSpent() {
 			return turn, false
 		}
-		if first := s.firstWaitingFor(h); first != nil && !s.isDisowned(h.Session) {
-			turn = earlierTurn(turn, first.Place.Turn)
+		first := s.firstWaitingFor(h, frontOf(turn))
+		search.chargeLines(&first)
+		if first.request != nil && !s.isDisowned(h.Session) {
+			turn = earlierTurn(turn, first.request.Place.Turn)
 		}
 	}
 	return turn, true
 }
 
-// firstWaitingFor returns the first request of another run that may have to wait for a hold, or nil.
-func (s *state) firstWaitingFor(h *Hold) *Request {
-	first := earliest{except: h.Owner()}
+// firstWaitingFor finds the first request of another run that may have to wait for a hold. It may miss those that do
+// not stand before end.
+func (s *state) firstWaitingFor(h *Hold, end Place) earliest {
+	first := earliest{except: h.Owner(), end: end}
 	first.among(&s.requests[h.Name.Kind], h.strength())
 	if h.Name.Kind == Reference {
 		first.among(&s.parkable, h.strength()) // they may be parked
@@ -131,14 +134,13 @@ func (s *state) firstWaitingFor(h *Hold) *Request {
 		if hasLimit {
 			first.at(&s.requests[Reference], h.Name.Text)
 		}
-		for l := range s.linesAgainst(&s.selectors, h.strength(), hasLimit) {
-			l.scan(first.consider)
-		}
-		for l := range s.linesAgainst(&s.parkedSelectors, h.strength(), hasLimit) {
-			l.scan(first.consider)
+		for _, index := range [...]*selectorIndex{&s.selectors, &s.parkedSelectors} {
+			for l := range s.firstLinesAgainst(index, h.strength(), hasLimit, &first, true) {
+				l.scan(first.consider)
+			}
 		}
 	}
-	return first.request
+	return first
 }
 
 // placing says where a request would go in the queue.

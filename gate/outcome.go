@@ -5,7 +5,7 @@ type SuccessClaim uint8
 
 // The numbers are in the log.
 const (
-	// ImplicitClaim is that of a sender which reports every other outcome in Failure or Unfinished.
+	// ImplicitClaim is that of a sender which names the hold's session, unless that is private.
 	ImplicitClaim SuccessClaim = 0
 	// ExplicitClaim also counts if the release does not name the hold's session.
 	ExplicitClaim SuccessClaim = 1
@@ -15,6 +15,9 @@ const (
 
 // SuccessClaimLevel is the level from which a release may have another claim than ImplicitClaim.
 const SuccessClaimLevel = 6
+
+// StatedSuccessLevel is the level from which a node claims a success only for a release that states one.
+const StatedSuccessLevel = uint32(releasesTellVerdict)
 
 // unclaimedFailure is the failure of a hold that needs an outcome, and is released without one.
 const unclaimedFailure = "released without a claim of success"

@@ -93,7 +93,7 @@ func (t *Table) recheckAllLater() {
 	}
 }
 
-// recheck ends the requests that the policy does not allow, from the one with that number on.
+// recheck ends the requests that the policy does not allow, and wakes the others, from the one with that number on.
 func (t *Table) recheck(from uint64) {
 	for _, r := range first(t.budget.mostRequests(), t.requestsByNumber.From(from)) {
 		if !t.budget.hasSteps() {
@@ -102,6 +102,10 @@ func (t *Table) recheck(from uint64) {
 		}
 		t.budget.chargeRequest(r)
 		if t.mayWait(r) {
+			if isAdmitted := t.admitIfDue(r); isAdmitted { // that may have moved the requests of the list
+				t.addTask(Task{Recheck: r.Number + 1})
+				return
+			}
 			t.prepay(r)
 			// An earlier policy may have kept it from its grant.
 			t.woken.requests = append(t.woken.requests, r.Number)

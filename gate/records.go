@@ -111,6 +111,8 @@ type Request struct {
 	scanned int
 	// tried counts those of them whose holds and queue a sampler has looked at.
 	tried int
+	// work is nil unless the request is resolved while there are freezes.
+	work *workMemo
 }
 
 // Join is one command that waits for a request.

@@ -16,14 +16,18 @@ func (t *Table) release(cmd *Command, op *Release) Result {
 	if result.Code != Released {
 		return result
 	}
+	if t.has(releasesTellVerdict) {
+		result.Verdict = Neither
+	}
 	for _, g := range result.Grants {
 		if h := t.liveHoldOf(Owner{t.caller.User, op.Run}, g.Name); h != nil && h.Token == g.Token {
 			outcome := op.forHold(h)
 			keep := t.keepAfterRelease(h, &outcome, session)
-			t.endHold(h, holdEnd{
+			verdict := t.endHold(h, holdEnd{
 				end: EndReleased, isRelease: true, release: outcome, failure: outcome.Failure, keep: keep,
 				loser: t.loser(h, session),
 			})
+			result.Verdict = result.Verdict.with(verdict)
 			result.Kept = result.Kept || keep != nil
 		}
 	}
@@ -233,8 +237,11 @@ func (t *Table) breakHold(op *Break) Result {
 	if found.isClosed() {
 		return t.breakWindow(found, by)
 	}
-	t.endHold(found, holdEnd{end: EndBroken, delay: t.lockDelayOf(found), by: by, loser: found.Session})
-	return Result{Code: Broken, Run: found.Run, Session: found.Session, Grants: []Grant{grantOf(found)}}
+	keep := t.keepAfterBreak(found)
+	t.endHold(found, holdEnd{end: EndBroken, delay: t.lockDelayOf(found), by: by, loser: found.Session, keep: keep})
+	return Result{
+		Code: Broken, Run: found.Run, Session: found.Session, Grants: []Grant{grantOf(found)}, Kept: keep != nil,
+	}
 }
 
 // lift releases a persistent hold in the place of its run. No job runs under it that could be harmed.
@@ -279,7 +286,7 @@ type holdEnd struct {
 	isTimedOut bool
 }
 
-func (t *Table) endHold(h *Hold, how holdEnd) {
+func (t *Table) endHold(h *Hold, how holdEnd) Verdict {
 	isUnfinished := how.end == EndClosed || how.release.Unfinished
 	if u := t.unrepairedOf(h); u != nil && isUnfinished { // the next retry must still be told
 		how.failure = cmp.Or(how.failure, u.Failure)
@@ -302,10 +309,14 @@ func (t *Table) endHold(h *Hold, how holdEnd) {
 		t.track(h.Name, verdict, how.failure)
 	}
 	h = t.withEarnedWindow(h, verdict)
-	if how.keep != nil {
-		t.keep(h, how.keep, how.delay)
-	} else {
+	switch {
+	case how.keep == nil:
 		t.leaveClosed(h, how.end, how.delay)
+	case how.end == EndBroken && t.session(h.Session) != nil:
+		t.keepWhenStopped(h, how.keep, how.delay)
+	default:
+		t.keep(h, how.keep, how.delay)
 	}
 	t.endIfIdle(h.Session)
+	return verdict
 }

@@ -1,10 +1,11 @@
 package gate
 
 import (
-	"cmp"
 	"errors"
 	"slices"
 	"time"
+
+	"lockd/internal/ttl"
 )
 
 // A table from a backup, or from the survivor of a lost majority, may lack the last changes (rule 17).
@@ -15,15 +16,12 @@ import (
 // needs 127 days to count that far at 100 000 grants a second.
 const Jump = 1 << 40
 
-// usualLease is how long a thaw waits if the table has no session to judge by.
-const usualLease = 15 * time.Second
-
 // wholeTable stands for the token in the timer of a thaw, which is a lock delay on all names.
 const wholeTable = 0
 
 // Freeze is zero unless the table is restored and not yet thawed, or still thawing.
 type Freeze struct {
-	// Wait is the longest TTL with its lock delay at the time of the restore.
+	// Wait is the longest TTL with its lock delay at the time of the restore, and at least ttl.Job.
 	Wait time.Duration
 	// Thawing says that grants begin when Wait is over.
 	Thawing bool
@@ -80,7 +78,7 @@ func (t *Table) JumpAndFreeze(jump uint64) error {
 		t.dropReplies(x.ID.Number)
 		t.endIfIdle(x.ID)
 	}
-	c.Freeze.Wait = cmp.Or(c.Freeze.Wait, usualLease)
+	c.Freeze.Wait = max(c.Freeze.Wait, ttl.Job) // jobs may have begun since the data were written
 	return nil
 }
 

@@ -125,7 +125,7 @@ type Result struct {
 	// has replaced a Superseded one. Request is then set if the table remembers the removal: see removal.go.
 	Removed bool
 	Reason  string
-	// Kept says that a release has left a hold behind (rule 24).
+	// Kept says that a release has left a hold behind, or that a break does (rule 24).
 	Kept bool
 	// NeedsBreak says that the rule which a Forbidden acquire lacks is break.
 	NeedsBreak bool
@@ -137,6 +137,8 @@ type Result struct {
 	BuildNumber uint64
 	// SameRun says that another client of the run is the cause of Queued, Occupied or NotHeld (rule 32).
 	SameRun bool
+	// Verdict is that of the jobs which a release has ended (rule 29).
+	Verdict Verdict
 }
 
 // Grant is one name that a command granted, released or broke.

@@ -8,11 +8,11 @@ import (
 
 // These are the search's checks of what follows a break or a crash (rules 20, 33 and 34).
 
-// noteBreak runs before the break of h.
-func (w *world) noteBreak(h *gate.Hold) {
+// noteBreak runs before the break of h. A kept hold takes the place of min_hold (rule 24).
+func (w *world) noteBreak(h *gate.Hold, isKept bool) {
 	b := beliefInHold(h)
 	w.lastBreak = b
-	if h.Window != nil && h.HoldFor == 0 && !h.UntilSuccess && b.isWriter() {
+	if h.Window != nil && h.HoldFor == 0 && !h.UntilSuccess && b.isWriter() && !isKept {
 		b.token = h.Window.Token
 		w.minHolds[indexOfName(h.Name)] = b
 	}
@@ -84,6 +84,13 @@ func (w *world) checkBrokenNames(starting *job, granted belief) {
 			w.report("min_hold: work starts after a break, before it has expired")
 		}
 	}
+}
+
+// isStopping reports whether the table waits for a broken job of the run at n.
+func (w *world) isStopping(run runIndex, n nameIndex) bool {
+	return slices.ContainsFunc(w.holds(), func(h *gate.Hold) bool {
+		return h.Stopping != nil && h.Stopping.Run == run.id() && indexOfName(h.Name) == n
+	})
 }
 
 func waitsForJob(v *gate.View, token uint64) bool {

@@ -390,11 +390,12 @@ func (w *world) removeHold(m move) {
 		j.beliefs[m.name] = belief{}
 	}
 	w.noteEnd(m.run, beliefInHold(h), m.kind)
+	isBrokenJobKept := m.kind == moveBreak && !h.IsKept() && (h.KeepOnFailure > 0 || w.failed[m.run][m.name])
 	if m.kind == moveBreak {
-		w.noteBreak(h)
+		w.noteBreak(h, isBrokenJobKept)
 	}
 	isRetryOutOfTime := m.kind == moveExpireHold && !h.IsKept() // its failure is kept again
-	w.failed[m.run][m.name] = w.failed[m.run][m.name] && isRetryOutOfTime
+	w.failed[m.run][m.name] = w.failed[m.run][m.name] && isRetryOutOfTime || isBrokenJobKept
 	if m.kind == moveExpireHold {
 		w.expire(&gate.Expire{Windows: []uint64{h.Window.Token}})
 	} else {

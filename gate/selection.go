@@ -52,7 +52,11 @@ func (s *state) resourcesToScan(r *Request) int {
 	if !r.isUnresolved() {
 		return 0
 	}
-	return s.resources.Count(r.base().Text+"/", r.base().Text+afterSlash)
+	return s.resourceCountBelow(r.base())
+}
+
+func (s *state) resourceCountBelow(top Name) int {
+	return s.resources.Count(top.Text+"/", top.Text+afterSlash)
 }
 
 // resolve returns the resolved form of an unresolved request, and other requests as they are. It stops looking for
@@ -63,7 +67,7 @@ func (s *state) resolve(r *Request, maxMatches int) *Request {
 	}
 	pool := *r
 	pool.Wants = nil
-	pool.isResolved = true
+	pool.isResolved, pool.work = true, s.newWorkMemo()
 	for x := range s.resourcesBelow(r.base().Text) {
 		pool.scanned++
 		if r.Select.Matches(x.Labels) {
@@ -137,7 +141,8 @@ func (s *state) noMatch(op *Acquire, c claim) Result {
 // blockedBySelector reports whether the selector of another run stands ahead of c, and is in the way of w.
 func (s *state) blockedBySelector(c claim, w Want) bool {
 	first := c.earliestAgainst(w)
-	for l := range s.firstLinesAgainst(w, c.Limit > 1, &first, true) {
+	defer c.frozen.noteLines(&first)
+	for l := range s.firstLinesAgainst(&s.selectors, w, c.Limit > 1, &first, true) {
 		l.scan(first.consider)
 		if first.isBefore(c.Place) {
 			return true
@@ -154,7 +159,8 @@ func (t *Table) selectorsInLine(n Name, after Place, frozen *frozenFilter) (list
 		return nil
 	}
 	first := earliest{frozen: frozen, want: Want{Name: n}, end: atTheEnd}
-	for l := range t.firstLinesAgainst(Want{Name: n, Mode: Exclusive}, true, &first, false) {
+	defer frozen.noteLines(&first)
+	for l := range t.firstLinesAgainst(&t.selectors, Want{Name: n, Mode: Exclusive}, true, &first, false) {
 		t.budget.chargeLook()
 		if l.kind == sharedLine {
 			list = l.appendAfter(list, after, t.budget.mostRequests(), first.ignores)

@@ -108,10 +108,11 @@ func (s *state) linesAgainst(index *selectorIndex, w Want, hasLimit bool) iter.S
 	return s.searchLines(index, w, hasLimit, func(lineKind) *earliest { return nil })
 }
 
-// firstLinesAgainst is linesAgainst in s.selectors, for a caller that feeds the lines to first. It may leave out lines
-// that stand behind another, but those of the kind sharedLine only with alsoShared.
-func (s *state) firstLinesAgainst(w Want, hasLimit bool, first *earliest, alsoShared bool) iter.Seq[line] {
-	return s.searchLines(&s.selectors, w, hasLimit, func(kind lineKind) *earliest {
+// firstLinesAgainst is linesAgainst for a caller that feeds the lines to first. It may leave out lines that stand
+// behind another or behind first.end, but those of the kind sharedLine only with alsoShared.
+func (s *state) firstLinesAgainst(index *selectorIndex, w Want, hasLimit bool, first *earliest, alsoShared bool,
+) iter.Seq[line] {
+	return s.searchLines(index, w, hasLimit, func(kind lineKind) *earliest {
 		needsAll := kind == sharedLine && !alsoShared
 		if needsAll || !s.has(largePoolsAreSampled) {
 			return nil
@@ -161,6 +162,9 @@ func (q *lineSearch) all(yield func(line) bool) bool {
 	if q.scope == Node && q.state.resource(q.name) == nil {
 		return true
 	}
+	if q.first != nil && q.scope == Node && !q.tree.tree.LeastOfAll().Place.before(q.first.end) {
+		return true
+	}
 	for base, ok := parent(q.name.Text); ok; base, ok = parent(base) {
 		if goesOn := q.withPrefix(base+baseEnd, yield); !goesOn {
 			return false
@@ -185,9 +189,12 @@ func (q *lineSearch) withPrefix(prefix string, yield func(line) bool) bool {
 			return true
 		}
 		head := heads[0]
+		q.countLook()
 		if alike := prefix + head.Select.required() + negation; q.first != nil && q.scope == Node && from <= alike {
-			if least, ok := q.earliestAlike(alike); ok {
-				if !yield(line{q.kind, q.tree, least.text}) {
+			least := q.earliestAlike(alike)
+			isTooLate := !least.Place.before(q.first.end)
+			if isTooLate || q.state.awaits(least.Request, q.name) && !q.first.ignores(least) {
+				if !isTooLate && !yield(line{q.kind, q.tree, least.text}) {
 					return false
 				}
 				from = alike + "\xff"
@@ -210,12 +217,18 @@ func (q *lineSearch) withPrefix(prefix string, yield func(line) bool) bool {
 }
 
 // earliestAlike returns the first request of all lines that begin with alike, and so require the same pairs.
-// If it counts, ok is true, and the other lines need no look. So a crowd of selectors that each exclude another
+// If it counts, or is too late, the other lines need no look. So a crowd of selectors that each exclude another
 // device costs one lookup.
-func (q *lineSearch) earliestAlike(alike string) (least queueEntry, ok bool) {
-	least, _ = q.tree.Least(indexKey{text: alike}, isBelow[queueEntry](alike), func(queueEntry) bool { return false })
-	isTooLate := !least.Place.before(q.first.end)
-	return least, q.state.awaits(least.Request, q.name) && (isTooLate || !q.first.ignores(least))
+func (q *lineSearch) earliestAlike(alike string) queueEntry {
+	q.first.lineLooks += alikeLooks
+	least, _ := q.tree.Least(indexKey{text: alike}, isBelow[queueEntry](alike), func(queueEntry) bool { return false })
+	return least
+}
+
+func (q *lineSearch) countLook() {
+	if q.first != nil {
+		q.first.lineLooks++
+	}
 }
 
 // scanBelow reports whether r selects a resource below name.
@@ -226,6 +239,9 @@ func (q *lineSearch) scanBelow(r *Request) bool {
 	}
 	for x := range q.state.resourcesBelow(top.Text) {
 		q.scanned++
+		if q.scanned%scannedPerLook == 0 {
+			q.countLook()
+		}
 		if q.scanned > maxScanned || r.Select.Matches(x.Labels) {
 			return true
 		}

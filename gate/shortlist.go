@@ -46,7 +46,8 @@ func (s *state) newSampler(r *Request, frozen *frozenFilter, mostTries int) *sam
 	q.pool.isShortlist = true
 	// No name contains a control character, so only what covers all below the base is in the way of this one.
 	q.one = s.claimOf(r.narrowed([]Want{r.wantAt(Name{Reference, r.base().Text + "/\x01"})}))
-	q.one.frozen = frozen
+	q.pool.work = s.newWorkMemo()
+	q.one.frozen, q.one.work = frozen, q.pool.work
 	return q
 }
 

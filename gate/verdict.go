@@ -1,6 +1,9 @@
 package gate
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // A Verdict says whether a job has done its work (rule 29). It is zero for a hold that is neither a success nor
 // a failure. This file is the only place that judges that.
@@ -10,7 +13,17 @@ type Verdict uint8
 const (
 	Succeeded Verdict = 1
 	Failed    Verdict = 2
+	// Neither is only found in a Result, where zero says that the level tells no verdict.
+	Neither Verdict = 3
 )
+
+// with returns the verdict of a release that ends one more hold. One outcome cannot give both a success and a failure.
+func (v Verdict) with(ofHold Verdict) Verdict {
+	if v == 0 {
+		return 0
+	}
+	return cmp.Or(ofHold, v)
+}
 
 // isJob reports whether the hold can have a verdict. A reader that succeeds has not done the work of its name.
 func (h *Hold) isJob() bool { return !h.Session.IsZero() && (h.Mode == Exclusive || h.Limit > 0) }

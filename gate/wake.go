@@ -26,6 +26,8 @@ type wakeList struct {
 	service []Want
 	// runs may have a deferred request that can enter the queue.
 	runs []Owner
+	// stopped are the tokens of broken holds that are to be kept now (keep_broken.go).
+	stopped []uint64
 	// candidates is empty, and only keeps its memory for grantAll.
 	candidates []*Request
 	// lineFilter and candidateFilter only keep their memory, for lookAtName and examine.
@@ -71,6 +73,7 @@ func (t *Table) freeHold(h *Hold) {
 // wake grants the requests that the command made grantable, first come first. If there
 // are too many to look at, it leaves a task.
 func (t *Table) wake() {
+	t.keepStopped()
 	if t.requestsByNumber.Len() > 0 {
 		t.woken.candidates = t.grantAll(t.woken.candidates)
 	}

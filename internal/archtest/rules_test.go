@@ -39,6 +39,7 @@ const (
 	setaside   = "internal/setaside"
 	socket     = "internal/unixsocket"
 	textfile   = "internal/textfile"
+	ttl        = "internal/ttl"
 	usertoken  = "internal/usertoken"
 )
 
@@ -56,10 +57,12 @@ var nondeterminism = []string{"math/rand", "math/rand/v2", "crypto/rand", "hash/
 // follows the row of the nearest package above it, and may be imported from there.
 var layers = map[string]layer{
 	"gate": {
+		inside:  []string{ttl},
 		outside: []string{"golang.org/x/text/unicode/norm"},
 		never: append([]string{"sync", "sync/atomic", "log", "log/slog", "os", "net", "net/http",
 			"encoding/json", "context", "runtime"}, nondeterminism...),
 	},
+	joblease: {inside: []string{ttl}},
 	"fsm": {
 		inside:  []string{"gate", memberid, "internal/twocores"},
 		outside: []string{raft, hclog, "google.golang.org/protobuf/encoding/protowire"},

@@ -3,11 +3,13 @@ package joblease
 import (
 	"context"
 	"time"
+
+	defaults "lockd/internal/ttl"
 )
 
 const (
 	// RunTTL is the default --ttl of "lockctl run".
-	RunTTL = 2 * time.Minute
+	RunTTL = defaults.Job
 	// RunKillAfter is its default --kill-after without --ttl.
 	RunKillAfter = 3750 * time.Millisecond
 	// DefaultTTL is the default --ttl of "lockctl session open".

@@ -14,6 +14,7 @@ import (
 
 	"lockd/api"
 	"lockd/gate"
+	"lockd/internal/ttl"
 	"lockd/test/real"
 )
 
@@ -172,9 +173,20 @@ func TestOldMembersStopAfterARecovery(t *testing.T) {
 		t.Errorf("after the thaw, why says %s", out)
 	}
 	c.Leader().Kill()
-	c.Await(time.Minute, "grants begin", func() bool { s, err := c.Leader().Status(); return err == nil && !s.Frozen })
+	wait := ttl.Job
+	if testing.Short() { // the next leader must still be waiting
+		wait = 0
+		if s, err := c.Leader().Status(); err != nil || !s.Thawing {
+			t.Errorf("the next leader has %+v, %v", s, err)
+		}
+		newTool(t, c).run(0, "thaw", "--now", "--addr="+c.Leader().URL)
+	}
+	c.Await(wait+time.Minute, "grants begin", func() bool {
+		s, err := c.Leader().Status()
+		return err == nil && !s.Frozen
+	})
 	k = k.only(c.Leader())
-	if took := time.Since(thawed); took < 4*time.Second || k.acquireKey("new", "r").Token < gate.Jump || k.key("kept").HolderRunID != "first" {
+	if took := time.Since(thawed); took < wait || k.acquireKey("new", "r").Token < gate.Jump || k.key("kept").HolderRunID != "first" {
 		t.Errorf("grants began after %v, and kept is %+v", took, k.key("kept"))
 	}
 }

@@ -124,7 +124,7 @@ func adviceBringsThreeNodesBack(t *testing.T, build buggyBuild) {
 	}
 	c.StartAll()
 	ctl, socket := newTool(t, c), "--addr=unix:"+first.Socket()
-	ctl.run(0, "thaw", socket)
+	ctl.run(0, "thaw", "--now", socket)
 	ctl.run(0, "snapshot", "save", filepath.Join(t.TempDir(), "backup"), socket)
 	c.Await(time.Minute, "grants begin", func() bool {
 		status, err := first.Status()

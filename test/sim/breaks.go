@@ -62,6 +62,16 @@ func (k *checker) awaitHolder(blocked *hold, broken hold, o *gate.Outcome) {
 	k.stoppingUntil[broken.token] = k.w.now + maxStopping*million/fastestClock
 }
 
+// keepLater blocks the name of a broken job, whose hold must be kept when it has let go (rule 24).
+func (k *checker) keepLater(kept hold, o *gate.Outcome) {
+	kept.window = 0
+	blocked := kept
+	blocked.run, blocked.session, blocked.toKeep = "", 0, &kept
+	k.awaitHolder(&blocked, kept, o)
+	blocked.stopping.lockDelay = 0 // the kept hold lasts that long
+	k.holds = append(k.holds, blocked)
+}
+
 // stopping is a broken hold whose holder has not let go.
 type stopping struct {
 	hold

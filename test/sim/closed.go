@@ -87,6 +87,12 @@ func (k *checker) opened(h hold, kind gate.EventKind) {
 		k.w.fail("window", "%v opens within the window of token %d", h.want.Name, h.window)
 	case h.delayed:
 		k.w.fail("lock delay", "%v opens within the lock delay of token %d", h.want.Name, h.token)
+	case h.toKeep != nil:
+		isTakenAgain := func(x hold) bool { return x.run == h.toKeep.run && x.want.Name == h.want.Name }
+		if !slices.ContainsFunc(k.holds, isTakenAgain) {
+			k.keeping = *h.toKeep
+			k.w.stats.KeptBroken++
+		}
 	}
 }
 

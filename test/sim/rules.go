@@ -27,6 +27,8 @@ type hold struct {
 	delayed bool
 	// stopping is set, with delayed, while a closed name waits for the holder that was broken.
 	stopping *stopping
+	// toKeep is what a closed name becomes when that holder has let go, or nil.
+	toKeep *hold
 	// wasWriter says that the hold was a writer until a downgrade, which came after a writer had ended badly.
 	wasWriter bool
 	gate.Attributes
@@ -337,11 +339,14 @@ func (k *checker) ended(p *proposal, o *gate.Outcome, ev *gate.Event) {
 			k.w.fail("release", "token %d in session %d is %v by a lift", h.token, h.session, ev.Kind)
 		}
 	}
-	if kept, ok := k.keptAfter(p, h, ev); ok {
+	switch kept, isKept := k.keptAfter(p, h, ev); {
+	case !isKept:
+		k.leaveClosed(h, o, ev.Kind)
+	case ev.Kind == gate.EventBroken && k.isAtWork(&h):
+		k.keepLater(kept, o)
+	default:
 		k.keeping = kept
-		return
 	}
-	k.leaveClosed(h, o, ev.Kind)
 }
 
 // queued notes a new request. Each of its names has an event.

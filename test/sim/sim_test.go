@@ -71,7 +71,7 @@ func TestPromisesAreKeptUnderFaults(t *testing.T) {
 		total.Slots, total.PoolGrants, total.PoolRepeats, total.ParkedPassed,
 		total.Ends, total.Extensions, total.Promotions, total.Kept, total.Hotfixes, total.Selected,
 		total.FreezesPassed, total.Nested, total.Takeovers, total.Lifts, total.Reserved,
-		total.Duplicates, total.Admitted, total.LetGo, total.ToldLater, total.NestedCycles,
+		total.Duplicates, total.Admitted, total.LetGo, total.ToldLater, total.NestedCycles, total.KeptBroken,
 	}
 	if done >= 100 && slices.Contains(rare, 0) {
 		t.Errorf("the simulation is too tame, one of these never happened: %+v", total)

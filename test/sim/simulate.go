@@ -37,7 +37,7 @@ type Stats struct {
 	// PoolRepeats those to a run that asked again. ParkedPassed are the grants that passed a parked request.
 	Slots, PoolGrants, PoolRepeats, ParkedPassed int
 	// Ends are the holds whose hold_for was over, and Hotfixes the grants that overlap a hold.
-	Ends, Extensions, Promotions, Kept, Hotfixes int
+	Ends, Extensions, Promotions, Kept, KeptBroken, Hotfixes int
 	// Selected are the grants to a selector.
 	Selected int
 	// FreezesPassed are the grants below a freeze, Nested those to a nested run, and Takeovers those of a kept failure.
@@ -310,6 +310,7 @@ func (s *Stats) Add(o *Stats) {
 	s.Extensions += o.Extensions
 	s.Promotions += o.Promotions
 	s.Kept += o.Kept
+	s.KeptBroken += o.KeptBroken
 	s.Hotfixes += o.Hotfixes
 	s.Selected += o.Selected
 	s.FreezesPassed += o.FreezesPassed

@@ -221,6 +221,11 @@ func (k *checker) keptAfter(p *proposal, h hold, ev *gate.Event) (_ hold, ok boo
 		}
 	case *gate.CloseSession:
 		bySession = true
+	case *gate.Break:
+		if kind == gate.EventReleased || h.kept { // a person deals with it
+			return hold{}, false
+		}
+		hasFailed = true
 	default:
 		_, isTimeout := op.(*gate.Expire)
 		isRetryOutOfTime := isTimeout && h.hasFailed && !h.kept
@@ -247,8 +252,8 @@ func (k *checker) keptAfter(p *proposal, h hold, ev *gate.Event) (_ hold, ok boo
 	if h.window != 0 && h.HoldFor == 0 {
 		length = max(length, k.windows[h.window].length)
 	}
-	if kind == gate.EventExpired {
-		length = max(length, k.sessions[h.session].lockDelay)
+	if s := k.sessions[h.session]; kind != gate.EventReleased && s != nil {
+		length = max(length, s.lockDelay)
 	}
 	h.keepFor = length
 	h.hasFailed = hasFailed || isUnrepaired

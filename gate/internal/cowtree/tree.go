@@ -16,7 +16,17 @@ const (
 
 // Epoch tells the nodes that a snapshot may have from those that are new. All
 // trees of which one snapshot is taken share one Epoch.
-type Epoch struct{ number uint64 }
+type Epoch struct {
+	number uint64
+	// Looks is nil except in tests. It counts the nodes that are searched, and the items that are yielded.
+	Looks *int
+}
+
+func (e *Epoch) countLook() {
+	if e.Looks != nil {
+		*e.Looks++
+	}
+}
 
 // Advance makes the copies that were taken of the trees so far snapshots.
 func (e *Epoch) Advance() { e.number++ }
@@ -90,6 +100,7 @@ func (t *Tree[K, T]) Len() int {
 // search returns the index of the first entry that does not come before the key,
 // and whether that is the key's.
 func (t *Tree[K, T]) search(n *node[T], rank uint64, key K) (int, bool) {
+	t.epoch.countLook()
 	entries := n.entries
 	low, high := 0, len(entries)
 	for low < high {
@@ -145,17 +156,18 @@ func (t *Tree[K, T]) Get(key K) (item T, found bool) {
 // All calls yield for each item in order until it returns false.
 func (t *Tree[K, T]) All(yield func(T) bool) {
 	if t.Len() > 0 {
-		t.root.all(yield)
+		t.all(t.root, yield)
 	}
 }
 
-func (n *node[T]) all(yield func(T) bool) bool {
+func (t *Tree[K, T]) all(n *node[T], yield func(T) bool) bool {
 	for i := range n.entries {
-		if n.children != nil && !n.children[i].all(yield) || !yield(n.entries[i].item) {
+		t.epoch.countLook()
+		if n.children != nil && !t.all(n.children[i], yield) || !yield(n.entries[i].item) {
 			return false
 		}
 	}
-	return n.children == nil || n.children[len(n.entries)].all(yield)
+	return n.children == nil || t.all(n.children[len(n.entries)], yield)
 }
 
 // From returns the items that do not come before the key, in order.
@@ -185,7 +197,8 @@ func (t *Tree[K, T]) ascend(n *node[T], rank uint64, from K, yield func(T) bool)
 		return false
 	}
 	for ; i < len(n.entries); i++ {
-		if !yield(n.entries[i].item) || n.children != nil && !n.children[i+1].all(yield) {
+		t.epoch.countLook()
+		if !yield(n.entries[i].item) || n.children != nil && !t.all(n.children[i+1], yield) {
 			return false
 		}
 	}
@@ -201,6 +214,7 @@ func (t *Tree[K, T]) Least(from K, within, skip func(T) bool) (least T, found bo
 	}
 	rank := t.order.Rank(from)
 	take := func(item T) {
+		t.epoch.countLook()
 		if !skip(item) && (!found || t.order.Less(item, least)) {
 			least, found = item, true
 		}
@@ -232,6 +246,9 @@ func (t *Tree[K, T]) Least(from K, within, skip func(T) bool) (least T, found bo
 	return least, found
 }
 
+// LeastOfAll is Least for the whole tree, which must not be empty.
+func (t *Tree[K, T]) LeastOfAll() T { return t.root.least }
+
 // findLeast sets n.least. It must be called after each change of n or its children.
 func (t *Tree[K, T]) findLeast(n *node[T]) {
 	if t.order.Less == nil || len(n.entries) == 0 {
@@ -255,6 +272,7 @@ func (t *Tree[K, T]) Count(from, to K) int { return max(0, t.Before(to)-t.Before
 
 // At returns the item that has position items before it. position must be below Len.
 func (t *Tree[K, T]) At(position int) T {
+	t.epoch.countLook()
 	n := t.root
 	for n.children != nil {
 		i := 0
