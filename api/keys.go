@@ -75,6 +75,8 @@ type KeyReleased struct {
 	Token uint64 `json:"token,omitzero"`
 	// Kept says that the run has a persistent hold in its place.
 	Kept bool `json:"kept,omitzero"`
+	// Verdict says what the cluster has recorded for the job. It is absent below level 7.
+	Verdict Verdict `json:"verdict,omitzero"`
 }
 
 // KeyBreak is the body of POST /v1/keys/break. Session matters only for Once.
@@ -100,6 +102,8 @@ type BrokenAnswer struct {
 	RunID string `json:"run_id"`
 	// Token is 0 if a waiting request was removed.
 	Token uint64 `json:"token"`
+	// Kept says that the hold is kept as after a failure, once its job has let go (rule 24).
+	Kept bool `json:"kept,omitzero"`
 }
 
 // KeyState is one key: the answer to GET /v1/keys/{key}.

@@ -50,9 +50,6 @@ const (
 	HeaderPageKey = "Lockd-Page-Key"
 )
 
-// AgentLockctl is the User-Agent of lockctl, whose release is a success unless it says otherwise (rule 29).
-const AgentLockctl = "lockctl"
-
 // The media types of answers.
 const (
 	ContentJSON    = "application/json"

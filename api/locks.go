@@ -127,6 +127,8 @@ type LockReleased struct {
 	Refs   []string `json:"refs"`
 	// Kept says that the run has a persistent hold in the place of one of them.
 	Kept bool `json:"kept,omitzero"`
+	// Verdict says what the cluster has recorded for the job. It is absent below level 7.
+	Verdict Verdict `json:"verdict,omitzero"`
 }
 
 // LockDowngrade is the body of POST /v1/locks/downgrade. The hold gets Mode and Scope, which must

@@ -2300,7 +2300,7 @@ components:
     Kept: {type: boolean, description: 'The hold has outlasted its job: a persistent one has taken its place'}
     FailedFields:
       type: object
-      description: 'How the work has ended (rule 29). A release that says nothing is not a success, unless it has seq. It is a failure if the hold has until_success or keep_on_failure'
+      description: 'How the work has ended (rule 29). A release that says nothing is not a success. It is a failure if the hold has until_success or keep_on_failure'
       properties:
         success: {type: boolean, description: 'true claims a success. false reports a failure'}
         failure: {type: string, minLength: 1, description: Why the work has failed. The node makes one line of at most 256 bytes of it}
@@ -2490,7 +2490,7 @@ components:
         min_hold_until: {$ref: '#/components/schemas/Time'}
         kept: {$ref: '#/components/schemas/Kept'}
         failure: {$ref: '#/components/schemas/Failure'}
-        to_be_kept: {type: boolean, description: The hold will be kept when it leaves its session}
+        to_be_kept: {type: boolean, description: 'The hold will be kept when it leaves its session, or when stopping_run_id has let go'}
         stopping_run_id: {$ref: '#/components/schemas/RunId', description: 'The run whose hold was broken. The name is blocked until that run has let go, for 10 s at most (rule 33)'}
     Hold:
       allOf: [{$ref: '#/components/schemas/HoldFields'}]
@@ -2606,6 +2606,7 @@ components:
         run_id: {$ref: '#/components/schemas/RunId'}
         token: {$ref: '#/components/schemas/Token'}
         kept: {$ref: '#/components/schemas/Kept'}
+        verdict: {$ref: '#/components/schemas/ReleaseVerdict'}
     KeyBreak:
       type: object
       description: Send the token of a hold, or the number of a waiting request
@@ -2639,6 +2640,7 @@ components:
         result: {type: string, const: broken}
         run_id: {$ref: '#/components/schemas/RunId'}
         token: {type: integer, format: int64, minimum: 0, description: The fencing token of the hold. 0 if a waiting request was removed}
+        kept: {type: boolean, description: 'The hold is kept as after a failure, once its job has let go (rule 24)'}
     Key:
       type: object
       description: 'A page of the holders and of the waiting requests. Send `next` as `after` to get the next page'
@@ -2763,6 +2765,11 @@ components:
         result: {type: string, const: released}
         refs: {type: array, items: {$ref: '#/components/schemas/Reference'}}
         kept: {$ref: '#/components/schemas/Kept'}
+        verdict: {$ref: '#/components/schemas/ReleaseVerdict'}
+    ReleaseVerdict:
+      type: string
+      enum: [success, failure, neither]
+      description: What the cluster has recorded for the jobs that the release has ended (rule 29). It is neither if none has succeeded or failed, and absent below level 7
     LockDowngrade:
       type: object
       required: [ref, run_id]

@@ -39,10 +39,11 @@ const (
 // Verdict says whether a job has done its work (rule 29).
 type Verdict string
 
-// A span that is neither a success nor a failure has no verdict.
+// Only the response to a release has VerdictNeither. A span has no verdict then.
 const (
 	VerdictSuccess Verdict = "success"
 	VerdictFailure Verdict = "failure"
+	VerdictNeither Verdict = "neither"
 )
 
 // Span is a time in which a name was held, waited for or frozen.

@@ -102,7 +102,7 @@ type Hold struct {
 	// EndsAt is when HoldFor is over.
 	EndsAt time.Time `json:"ends_at,omitzero"`
 	// Kept says that the hold has outlasted its job, and Failure why, if the work has failed. ToBeKept says
-	// that it is going to stay when it leaves its session.
+	// that it is going to stay when it leaves its session, or when the job of a broken hold has let go.
 	Kept     bool   `json:"kept,omitzero"`
 	Failure  string `json:"failure,omitzero"`
 	ToBeKept bool   `json:"to_be_kept,omitzero"`

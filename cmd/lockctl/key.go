@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -59,7 +58,7 @@ func (a *app) keyRelease() *cli.Command {
   lockctl key release deploy --run-id "$BUILD_ID" --success`,
 		Flags:        slices.Concat([]cli.Flag{runFlag(), sessionFlag(), tokenFlag()}, outcomeFlags(), liftFlags()),
 		BashComplete: a.complete(completeNames(locks.Key)),
-		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
+		Action: a.releasing(1, 1, func(ctx context.Context, r *request) error {
 			if err := checkOutcomeFlags(r.Context); err != nil {
 				return err
 			}
@@ -70,18 +69,15 @@ func (a *app) keyRelease() *cli.Command {
 			if err != nil {
 				return err
 			}
-			ask := api.KeyRelease{Key: r.args[0], RunID: run, Session: r.String("session")}
-			release := advice.Release{Kind: locks.Key, Names: r.args, Run: run, NamesSession: ask.Session != ""}
-			v, err := decide(ctx, r, release)
-			if err != nil {
-				return err
+			ask := api.KeyRelease{
+				Key: r.args[0], RunID: run, Session: r.String("session"), Token: r.Uint64("token"),
+				Success: r.Bool("success"), Failed: failureOf(r.Context),
 			}
-			ask.Failed, ask.Token = v.outcome, cmp.Or(r.Uint64("token"), v.tokens[ask.Key])
 			got, err := r.cluster.KeyRelease(ctx, ask)
 			if err == nil {
-				a.sayVerdict(ctx, r, v, got.Kept)
+				a.sayVerdict(ctx, r, locks.Key, run, r.args, got.Verdict, got.Kept)
 			}
-			err = advice.KeyHeldElsewhere(ctx, r.cluster, ask.Key, run, err)
+			err = advice.KeyHeldElsewhere(ctx, r.cluster, ask.Key, run, explainSpared(ctx, r, run, r.args, err))
 			return a.liftByToken(ctx, r, locks.Key, run, show(a, keyReleasedTable)(got, err))
 		}),
 	}

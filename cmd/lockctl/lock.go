@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -93,7 +92,7 @@ With --token and break permission, it also releases another user's kept or persi
   lockctl lock release prod/db --run-id "$BUILD_ID" --failure "the migration failed"`,
 		Flags:        append([]cli.Flag{runFlag(), sessionFlag(), tokenFlag()}, outcomeFlags()...),
 		BashComplete: a.complete(completeNames(locks.Reference)),
-		Action: a.request(1, api.MaxRefs, func(ctx context.Context, r *request) error {
+		Action: a.releasing(1, api.MaxRefs, func(ctx context.Context, r *request) error {
 			if err := checkOutcomeFlags(r.Context); err != nil {
 				return err
 			}
@@ -114,31 +113,18 @@ With --token and break permission, it also releases another user's kept or persi
 	}
 }
 
-// releaseAsScript names the script's session. The cluster counts a success only for a release through the hold's own
-// session (rule 29).
+// releaseAsScript sends the script's session and outcome.
 func (a *app) releaseAsScript(ctx context.Context, r *request, ask api.LockRelease) (*api.LockReleased, error) {
-	ask.Session = r.String("session")
-	release := advice.Release{Kind: locks.Reference, Run: ask.RunID, NamesSession: ask.Session != ""}
-	for _, give := range ask.Refs {
-		release.Names = append(release.Names, locks.Clean(give.Ref))
-	}
-	v, err := decide(ctx, r, release)
-	if err != nil {
-		return nil, err
-	}
-	ask.Failed, ask.Refs = v.outcome, slices.Clone(ask.Refs)
-	for i, give := range ask.Refs {
-		ask.Refs[i].Token = cmp.Or(give.Token, v.tokens[release.Names[i]])
-	}
+	ask.Session, ask.Success, ask.Failed = r.String("session"), r.Bool("success"), failureOf(r.Context)
 	got, err := r.cluster.LockRelease(ctx, ask)
 	if errors.Is(err, client.ErrSessionNotFound) { // the run may hold them elsewhere, or else the refusal says more
 		ask.Session = ""
 		got, err = r.cluster.LockRelease(ctx, ask)
 	}
 	if err == nil {
-		a.sayVerdict(ctx, r, v, got.Kept)
+		a.sayVerdict(ctx, r, locks.Reference, ask.RunID, got.Refs, got.Verdict, got.Kept)
 	}
-	return got, err
+	return got, explainSpared(ctx, r, ask.RunID, locks.Distinct(r.args), err)
 }
 
 func (a *app) lockDowngrade() *cli.Command {

@@ -29,7 +29,7 @@ count as a loss, and the next holder is not told of a failure.
 			&cli.StringFlag{Name: "run-id", DefaultText: "yours on this machine", Usage: "`ID` of the run that holds it"},
 		}, liftFlags()...),
 		BashComplete: a.complete(completeNames(locks.Reference)),
-		Action:       a.request(1, api.MaxRefs, a.release),
+		Action:       a.releasing(1, api.MaxRefs, a.release),
 	}
 }
 
@@ -55,16 +55,22 @@ func (a *app) release(ctx context.Context, r *request) error {
 // releaseAsPerson reports no success, and forgets a run of "hold" that holds nothing more.
 func (a *app) releaseAsPerson(ctx context.Context, r *request, ask api.LockRelease) (*api.LockReleased, error) {
 	holds, _ := holdsOfRun(ctx, r.cluster, ask.RunID) // the release reports an outage
-	ask.Unfinished = r.IsSet("run-id") && releasesJob(ctx, r.cluster, holds, ask.Refs)
 	ask.Refs = slices.Clone(ask.Refs)
+	hasJob, hasKept := false, false
 	for i, give := range ask.Refs {
-		if h := holds[locks.Clean(give.Ref)]; h.Kept {
+		h := holds[locks.Clean(give.Ref)]
+		hasJob, hasKept = hasJob || h.Session != "", hasKept || h.Kept
+		if h.Kept {
 			ask.Refs[i].Token = h.Token // so that a waiting retry is withdrawn, too (rule 32)
 		}
 	}
+	ask.Unfinished = hasJob && !hasKept // the person cancels the job. A kept hold would be kept again
 	got, err := r.cluster.LockRelease(ctx, ask)
-	if err == nil && ask.Unfinished {
+	if err == nil && hasJob {
 		a.sayNoOutcome("run " + ask.RunID)
+	}
+	if err == nil {
+		a.sayKept(ctx, r, ask.RunID, got.Refs, got.Kept)
 	}
 	if err != nil || !slices.Contains(a.rememberedRuns(), ask.RunID) {
 		return got, err
@@ -73,22 +79,6 @@ func (a *app) releaseAsPerson(ctx context.Context, r *request, ask api.LockRelea
 		a.forgetRun(ask.RunID)
 	}
 	return got, nil
-}
-
-// releasesJob reports whether one of the holds is in a private session, so that the cluster would take a plain release
-// for its job's success (rule 29). It is false beside a kept hold, which only a plain release lifts.
-func releasesJob(ctx context.Context, cluster *client.Client, holds map[string]api.Hold, gives []api.LockGive) bool {
-	isJob := false
-	for _, give := range gives {
-		switch h := holds[locks.Clean(give.Ref)]; {
-		case h.Kept:
-			return false
-		case h.Session != "" && !isJob:
-			session, err := cluster.SessionGet(ctx, h.Session)
-			isJob = err != nil || session.Private
-		}
-	}
-	return isJob
 }
 
 // holderAmong returns the run in own that holds ref, or else a run whose hold on it was kept. If there is

@@ -149,8 +149,8 @@ func (a *app) thawCommand() *cli.Command {
 	return &cli.Command{
 		Name: "thaw", Usage: "let a restored cluster grant locks again",
 		Description: `It shows what is held and what to check, and at a terminal asks you first. Then it ends
-the sessions from before. Grants begin when the longest of their TTLs has expired. Freezes stay:
-"lockctl unfreeze" removes those.
+the sessions from before. Grants begin when the longest of their TTLs has expired, and no sooner than
+the default TTL of "lockctl run". Freezes stay: "lockctl unfreeze" removes those.
 
   sudo lockctl thaw`,
 		Flags: []cli.Flag{

@@ -40,7 +40,8 @@ func TestAKeyIsAcquiredReenteredRefusedAndReleased(t *testing.T) {
 
 		var released api.KeyReleased
 		h.post("/v1/keys/release", `{"key":"k","run_id":"a"}`).is(200).read(&released)
-		if released != (api.KeyReleased{Result: api.Released, Key: "k", RunID: "a", Token: first.Token}) {
+		want := api.KeyReleased{Result: api.Released, Key: "k", RunID: "a", Token: first.Token, Verdict: api.VerdictNeither}
+		if released != want {
 			t.Errorf("released: %+v", released)
 		}
 	})

@@ -47,22 +47,17 @@ func (r *request) release(kind gate.Kind, op *gate.Release, f releaseFields) ope
 	}
 	op.Failure, op.NoKeep, op.Close = storableFailure(f.Failure), f.NoKeep, f.closes
 	op.Unfinished = f.Unfinished
-	op.Claim = r.successClaim(f)
+	op.Claim = r.successClaim(op, f)
 	return r.command(kind, op, f.session, f.once)
 }
 
 // successClaim tells a claim of a success from a clean-up that says nothing about the work (rule 29).
-//
-// The libraries, which send seq, and lockctl report every outcome except a success. They must work with the nodes of
-// the last release too, which refuse the field success.
-func (r *request) successClaim(f releaseFields) gate.SuccessClaim {
+func (r *request) successClaim(op *gate.Release, f releaseFields) gate.SuccessClaim {
 	switch {
-	case f.Failure != "", f.Unfinished, f.once.Seq != 0:
+	case f.Failure != "", f.Unfinished, r.formerClaims.applies(r, op, f):
 		return gate.ImplicitClaim
 	case f.success:
 		return gate.ExplicitClaim
-	case strings.HasPrefix(r.agent, api.AgentLockctl):
-		return gate.ImplicitClaim
 	}
 	return gate.NoClaim
 }

@@ -22,10 +22,12 @@ func TestOnlyAClaimIsASuccess(t *testing.T) {
 			{release: `,"success":true`, succeeded: true},
 			{release: `,"success":false`, failures: 1},
 			{release: `,"success":false,"unfinished":true`},
-			{release: `,"session":"SESSION","seq":1`, succeeded: true},
-			{agent: "lockctl", succeeded: true},
-			{agent: "deploy-lockctl.sh"},
+			{release: `,"session":"SESSION","seq":1`},
+			{release: `,"session":"SESSION","seq":1,"success":true`, succeeded: true},
+			{agent: "lockctl"},
 			{acquire: once, failures: 1},
+			{acquire: once, release: `,"session":"SESSION","seq":1`, failures: 1},
+			{acquire: once, agent: "lockctl-helper/1", failures: 1},
 			{acquire: once, release: `,"unfinished":true`},
 			{acquire: once, release: `,"success":true`, succeeded: true},
 			{acquire: `,"keep_on_failure":"1h"`, failures: 1},
@@ -44,7 +46,12 @@ func TestOnlyAClaimIsASuccess(t *testing.T) {
 				}
 				body := fmt.Sprintf(`{"ref":%q,"run_id":"r","token":%d%s}`, ref, grant.Locks[0].Token, fields)
 				body = strings.Replace(body, "SESSION", grant.Session, 1)
-				h.call(t.Context(), http.MethodPost, "/v1/locks/release", body, "User-Agent", c.agent).is(200)
+				var released api.LockReleased
+				h.call(t.Context(), http.MethodPost, "/v1/locks/release", body, "User-Agent", c.agent).is(200).read(&released)
+				if (released.Verdict == api.VerdictSuccess) != c.succeeded || released.Verdict == "" ||
+					(released.Verdict == api.VerdictFailure) != (c.failures > 0) {
+					t.Errorf("%+v, in a session %t: verdict %q", c, inSession, released.Verdict)
+				}
 
 				var list api.ResourceList
 				h.get("/v1/resources?ref=" + ref).is(200).read(&list)

@@ -39,10 +39,18 @@ type request struct {
 	need  right
 	// executor will carry out the operation.
 	executor *operation.Executor
+	// formerClaims is that of the server.
+	formerClaims *formerClaims
 	// problem is the first thing that is wrong with the request. The methods below
 	// set it, so that a decode function can read the whole request first. The
 	// operation that it returns then counts only if problem is nil.
 	problem *api.Problem
+}
+
+func (s *Server) newRequest(route *route, arg string, who *admission.Client, agent string) *request {
+	return &request{
+		arg: arg, who: who, agent: agent, need: route.need, executor: s.executor, formerClaims: &s.formerClaims,
+	}
 }
 
 func (r *request) refuse(p *api.Problem) { r.problem = cmp.Or(r.problem, p) }

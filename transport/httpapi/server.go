@@ -31,6 +31,8 @@ type Server struct {
 	limits   *admission.Limits
 	executor *operation.Executor
 
+	formerClaims formerClaims
+
 	streams *stream.Server
 	metrics *metrics
 	denials *denialLog
@@ -64,7 +66,7 @@ func New(config Config) (*Server, error) {
 	s := &Server{
 		config: config, router: newRouter(), auth: &authenticator{Config: &config, limits: limits}, limits: limits,
 		executor: operation.NewExecutor(config.Node, limits, config.Clock), metrics: metrics, ids: newRequestIDs(),
-		denials: &denialLog{logger: config.Logger},
+		denials: &denialLog{logger: config.Logger}, formerClaims: formerClaims{config.Node.Level, config.Logger},
 	}
 	s.draining, s.drain = context.WithCancel(context.Background())
 	s.streams = stream.NewServer(stream.Config{
@@ -199,7 +201,7 @@ func (s *Server) serve(x *exchange, route *route, arg string) *api.Problem {
 	}
 	x.permit = permit
 	defer x.releasePermit()
-	r := &request{arg: arg, who: &x.who, agent: programOf(x.r), need: route.need, executor: s.executor}
+	r := s.newRequest(route, arg, &x.who, programOf(x.r))
 	r.readParams(x.r.URL.RawQuery, route.params)
 	if method, _ := route.split(); r.problem == nil && method == http.MethodPost {
 		r.body, r.problem = x.readBody()

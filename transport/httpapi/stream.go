@@ -63,7 +63,8 @@ func (s *Server) decodeStreamRequest(
 	if p := s.config.checkContested(route.pattern, who.IsLocal); p != nil {
 		return route.pattern, op, p
 	}
-	decoding := &request{arg: arg, body: r.Body, agent: agent, who: who, need: route.need, executor: s.executor}
+	decoding := s.newRequest(route, arg, who, agent)
+	decoding.body = r.Body
 	decoding.readParams(params, route.params)
 	op = route.decode(decoding)
 	return route.pattern, op, decoding.problem

@@ -109,7 +109,8 @@ func terraformRelease(r *request) operation.Operation {
 }
 
 func (r *request) releaseRef(name gate.Name, run string) operation.Operation {
-	return r.command(gate.Reference, &gate.Release{Run: run, Gives: []gate.Give{{Name: name}}}, "", new(api.Once))
+	op := &gate.Release{Run: run, Gives: []gate.Give{{Name: name}}, Claim: gate.NoClaim}
+	return r.command(gate.Reference, op, "", new(api.Once))
 }
 
 func (h *adapter) unlock(x *exchange, r *request) *api.Problem {

@@ -15,7 +15,7 @@ func BeforeBreak(ctx context.Context, cluster *client.Client, n *locks.Entry, h 
 	hasMinHold := !h.MinHoldUntil.IsZero()
 	if !locks.HasEnded(h) {
 		if h.KeepOnFailure > 0 && !h.Kept {
-			notes = append(notes, "a break keeps no lock, despite --keep-on-failure, so the next job can start")
+			notes = append(notes, "the job has --keep-on-failure, so the lock will be kept as after a failure")
 		}
 		return notes
 	}
@@ -40,12 +40,18 @@ func AfterBreak(ctx context.Context, cluster *client.Client, n *locks.Entry, h a
 	}
 	broken := api.Ending{Token: h.Token, End: api.WasBroken, AcquiredAt: h.AcquiredAt}
 	i := slices.IndexFunc(now.Holders, func(left api.Hold) bool {
-		return locks.HasEnded(left) && (left.Token == h.Token || locks.IsEndingOf(broken, left))
+		isKept := left.Kept && left.RunID == h.RunID && left.User == h.User
+		return isKept || locks.HasEnded(left) && (left.Token == h.Token || locks.IsEndingOf(broken, left))
 	})
 	if i < 0 {
 		return nil
 	}
 	left := now.Holders[i]
+	if left.Kept || left.ToBeKept {
+		return []string{render.Name(n.Name) + " is kept as after a failure, once the job has stopped. " +
+			"A retry with the same run id takes it over, and this shows how to release it: " +
+			render.Command("why "+n.Kind.Flag(), n.Name)}
+	}
 	notes = append(notes, render.Name(n.Name)+" stays blocked "+render.Blocked(left))
 	if !left.MinHoldUntil.IsZero() {
 		notes = append(notes, "to let the job run again before that, unblock it: "+BreakCommand(n, left, "WHY"))

@@ -3,6 +3,7 @@ package advice
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"lockd/api"
@@ -19,106 +20,48 @@ func NoSuccess(what, because string) string {
 	return "no success is recorded for " + what + ", because " + because
 }
 
-// A Release is one that is meant to report a success, or with IsFailure a failure.
-type Release struct {
-	Kind  locks.Kind
-	Names []string
-	Run   string
-	// NamesSession says that the release is sent in the session of the holds.
-	NamesSession bool
-	IsFailure    bool
+// Verdict returns a note if the cluster has recorded something else for names than their release has stated, or "".
+// stated is "success", "failure" or "". A missing verdict is only worth a note where a success is expected.
+func Verdict(ctx context.Context, cluster *client.Client, k locks.Kind, names []string, stated string,
+	verdict api.Verdict,
+) string {
+	const plain = "the release has no --success"
+	const noJob = "it was not a job: that needs --ttl or --session, and is neither a reader nor a hotfix of a kept failure"
+	what := render.Name(strings.Join(names, ", "))
+	switch {
+	case stated == "" && verdict == api.VerdictFailure:
+		return "a failure is recorded for " + what + ", because " + plain
+	case verdict != api.VerdictNeither || k == locks.Key || !expectsSuccess(ctx, cluster, names):
+		return ""
+	case stated == "":
+		return NoSuccess(what, plain)
+	case stated == "failure":
+		return "the failure of " + what + " is only noted in the history, because " + noJob
+	}
+	return NoSuccess(what, noJob)
 }
 
-// Notes returns a note for each name whose outcome will not count. Call it before the release. It leaves out
-// what it cannot read.
-func (r Release) Notes(ctx context.Context, cluster *client.Client) (notes []string) {
+func expectsSuccess(ctx context.Context, cluster *client.Client, names []string) bool {
 	ctx, cancel := context.WithTimeout(ctx, MaxOutcomeCheck)
 	defer cancel()
-	state, err := cluster.RunGet(ctx, r.Run, client.Most(locks.MaxRead))
-	if err != nil {
-		return nil
-	}
-	for _, h := range r.Among(state.Holds) {
-		name := h.Key + h.Ref
-		switch because := r.obstacle(ctx, cluster, h); {
-		case because == "":
-		case r.IsFailure:
-			notes = append(notes, "the failure of "+render.Name(name)+" is only noted in the history, because "+because)
-		default:
-			notes = append(notes, NoSuccess(render.Name(name), because))
-		}
-	}
-	return notes
-}
-
-// Among returns those of the run's holds that the release names.
-func (r Release) Among(holds []api.NamedHold) []api.NamedHold {
-	names := r.Names
-	if r.Kind == locks.Reference {
-		names = locks.Distinct(names)
-	}
-	return slices.DeleteFunc(slices.Clone(holds), func(h api.NamedHold) bool {
-		kind, name := locks.Split(api.Name{Key: h.Key, Ref: h.Ref})
-		return kind != r.Kind || !slices.Contains(names, name)
+	return slices.ContainsFunc(names, func(ref string) bool {
+		list, err := cluster.ResourceList(ctx, ref, nil, client.Most(1))
+		expects := func(r api.Resource) bool { return r.Ref == ref && r.Expect != 0 }
+		return err == nil && slices.ContainsFunc(list.Resources, expects)
 	})
 }
 
-// PlainNotes is Notes for a release of holds that reports no outcome of its own. failure is what lockctl records for
-// it, or "".
-func (r Release) PlainNotes(ctx context.Context, cluster *client.Client, holds []api.NamedHold, failure string,
-) (notes []string) {
-	ctx, cancel := context.WithTimeout(ctx, MaxOutcomeCheck)
+// AfterHotfix returns a note for each of refs on which a hotfix has succeeded, but has left a failure kept.
+func AfterHotfix(ctx context.Context, cluster *client.Client, refs []string) (notes []string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), MaxOutcomeCheck)
 	defer cancel()
-	const because = "the release has no --success"
-	for _, h := range holds {
-		name, isReader := render.Name(h.Key+h.Ref), h.Mode == api.Shared && h.Limit == 0
-		switch {
-		case failure != "":
-			notes = append(notes, "a failure is recorded for "+name+", because "+because)
-		case h.Kept, isReader, !expectsSuccess(ctx, cluster, h.Ref):
-		case h.Session == "":
-			notes = append(notes, NoSuccess(name, notAJob))
-		default:
-			notes = append(notes, NoSuccess(name, because))
+	isKeptFailure := func(h api.Hold) bool { return h.Kept && h.Failure != "" && h.Limit == 0 }
+	for _, ref := range refs {
+		state, err := cluster.LockGet(ctx, ref, client.Most(locks.MaxRead))
+		if err == nil && slices.ContainsFunc(state.Holders, isKeptFailure) {
+			notes = append(notes,
+				NoSuccess(render.Name(ref), "this job ran with --through, and the earlier failure is still kept"))
 		}
 	}
 	return notes
-}
-
-const notAJob = "a lock without --ttl is not a job"
-
-// obstacle returns why the release of h does not count, or "". A persistent hold is only worth a note where a
-// success is expected, and a reader never.
-func (r Release) obstacle(ctx context.Context, cluster *client.Client, h api.NamedHold) string {
-	isReader, isJob := h.Mode == api.Shared && h.Limit == 0, h.Session != ""
-	switch {
-	case h.Kept, isReader, !isJob && !expectsSuccess(ctx, cluster, h.Ref):
-		return ""
-	case !isJob:
-		return notAJob
-	case h.Through != "" && hasKeptFailure(ctx, cluster, h.Ref):
-		return "this job ran with --through, and the earlier failure is still kept"
-	case !r.NamesSession && !r.IsFailure && isSharedSession(ctx, cluster, h.Session):
-		return "it was released from outside its session"
-	}
-	return ""
-}
-
-func expectsSuccess(ctx context.Context, cluster *client.Client, ref string) bool {
-	if ref == "" {
-		return false
-	}
-	list, err := cluster.ResourceList(ctx, ref, nil, client.Most(1))
-	expects := func(r api.Resource) bool { return r.Ref == ref && r.Expect != 0 }
-	return err == nil && slices.ContainsFunc(list.Resources, expects)
-}
-
-func hasKeptFailure(ctx context.Context, cluster *client.Client, ref string) bool {
-	state, err := cluster.LockGet(ctx, ref, client.Most(locks.MaxRead))
-	return err == nil && slices.ContainsFunc(state.Holders, func(h api.Hold) bool { return h.Kept && h.Failure != "" })
-}
-
-func isSharedSession(ctx context.Context, cluster *client.Client, id string) bool {
-	session, err := cluster.SessionGet(ctx, id)
-	return err == nil && !session.Private
 }

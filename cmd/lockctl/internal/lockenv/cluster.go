@@ -12,7 +12,6 @@ import (
 	"strings"
 	"syscall"
 
-	"lockd/api"
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/exit"
 )
@@ -43,8 +42,8 @@ func (c *Cluster) Config() client.Config {
 		Addrs: c.Addrs, Credentials: c.Credentials, TokenFile: c.TokenFile,
 		CACert: c.CACert, ClientCert: c.ClientCert, ClientKey: c.ClientKey,
 		Logger:    slog.New(slog.DiscardHandler),
-		Name:      api.AgentLockctl, // whatever the program's file is called
-		PlainHTTP: true,             // a WebSocket does not pay for a few requests
+		Name:      "lockctl", // whatever the program's file is called
+		PlainHTTP: true,      // a WebSocket does not pay for a few requests
 	}
 }
 

@@ -29,7 +29,11 @@ func Stopping(h api.Hold) string {
 	if h.StoppingRunID == "" {
 		return ""
 	}
-	return "run " + h.StoppingRunID + " may still be at work; the cluster waits for it, for up to 10s after the break"
+	waits := "the cluster waits for it"
+	if h.ToBeKept {
+		waits = "the lock will be kept as after a failure, but first " + waits
+	}
+	return "run " + h.StoppingRunID + " may still be at work; " + waits + ", for up to 10s after the break"
 }
 
 // RewordIfBlocked says so in the last row of t if its hold h has ended.

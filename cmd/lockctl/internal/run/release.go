@@ -11,6 +11,7 @@ import (
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
 
@@ -76,11 +77,6 @@ func (x *execution) previousFailure() string {
 func (x *execution) release(ctx context.Context, f *failure) bool {
 	names, _ := x.grants()
 	wasHeld := x.guard.Err() == nil
-	var notes []string
-	if f == nil && x.mayMissSuccess() {
-		notes = advice.Release{Kind: x.Kind, Names: names, Run: x.RunID, NamesSession: true}.
-			Notes(context.WithoutCancel(ctx), x.cluster)
-	}
 	err := x.report(ctx, f)
 	hasExpiredSince := wasHeld && errors.Is(err, client.ErrLeaseExpired)
 	switch {
@@ -99,9 +95,7 @@ func (x *execution) release(ctx context.Context, f *failure) bool {
 			cmp.Or(kept.Steps, ". See: "+render.Command("why "+x.Kind.Flag(), names[0])))
 	case f == nil:
 		x.status.released()
-		for _, note := range notes {
-			x.Out.Say("%s", note)
-		}
+		x.sayAfterHotfix(ctx, names)
 	default:
 		again := advice.Kept(ctx, x.cluster, x.RunID, names) // CMD may have been a retry
 		x.status.Kept = again.IsFailure
@@ -114,10 +108,14 @@ func (x *execution) release(ctx context.Context, f *failure) bool {
 	return true
 }
 
-// mayMissSuccess spares ordinary jobs the reads of advice.Release.Notes.
-func (x *execution) mayMissSuccess() bool {
-	mayInheritThrough := len(x.Env.OuterRuns()) > 0
-	return x.IsHotfix || mayInheritThrough
+// sayAfterHotfix spares ordinary jobs the reads of advice.AfterHotfix. A nested job may have inherited --through.
+func (x *execution) sayAfterHotfix(ctx context.Context, names []string) {
+	if x.Kind == locks.Key || !x.IsHotfix && len(x.Env.OuterRuns()) == 0 {
+		return
+	}
+	for _, note := range advice.AfterHotfix(ctx, x.cluster, names) {
+		x.Out.Say("%s", note)
+	}
 }
 
 // abandon gives up the lock of a CMD that has neither failed nor succeeded, by closing the session.

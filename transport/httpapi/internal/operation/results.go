@@ -36,7 +36,7 @@ func (e *Executor) Result(op *Operation, reply *cluster.Reply) Response {
 	case gate.Released:
 		a.Body = released(op.Kind, r)
 	case gate.Broken:
-		a.Body = api.BrokenAnswer{Result: api.Broken, RunID: r.Run, Token: r.Grants[0].Token}
+		a.Body = api.BrokenAnswer{Result: api.Broken, RunID: r.Run, Token: r.Grants[0].Token, Kept: r.Kept}
 	case gate.Promoted:
 		a.Body = api.PromotedAnswer{Result: api.Promoted, RunID: r.Run, Position: r.Position, Waiting: r.Waiting}
 	case gate.Done:
@@ -128,13 +128,14 @@ func released(kind gate.Kind, r *gate.Result) any {
 	if kind == gate.Key {
 		return &api.KeyReleased{
 			Result: api.Released, Key: r.Grants[0].Name.Text, RunID: r.Run, Token: r.Grants[0].Token, Kept: r.Kept,
+			Verdict: readmodel.Verdict(r.Verdict),
 		}
 	}
 	refs := make([]string, 0, len(r.Grants))
 	for i := range r.Grants {
 		refs = append(refs, r.Grants[i].Name.Text)
 	}
-	return &api.LockReleased{Result: api.Released, Refs: refs, Kept: r.Kept}
+	return &api.LockReleased{Result: api.Released, Refs: refs, Kept: r.Kept, Verdict: readmodel.Verdict(r.Verdict)}
 }
 
 // unauthenticated returns the problem of a caller whose token the leader has refused. This node's copy of the cluster's

@@ -38,7 +38,7 @@ func (t *tableReader) hold(h *gate.Hold) api.Hold {
 		hold.Kept, hold.ToBeKept, hold.Failure = h.IsKept(), !h.IsKept(), h.Keep.Failure
 	}
 	if h.Stopping != nil {
-		hold.StoppingRunID = h.Stopping.Run
+		hold.StoppingRunID, hold.ToBeKept = h.Stopping.Run, h.IsToBeKept()
 		t.countBytes(hold.StoppingRunID)
 	}
 	if h.Limit > 0 {
@@ -244,4 +244,11 @@ func FirstRun(holds []gate.Hold) string {
 		}
 	}
 	return ""
+}
+
+// Verdict returns the API's name of v, or "" for zero.
+func Verdict(v gate.Verdict) api.Verdict {
+	return [...]api.Verdict{
+		gate.Succeeded: api.VerdictSuccess, gate.Failed: api.VerdictFailure, gate.Neither: api.VerdictNeither,
+	}[v]
 }

@@ -12,7 +12,6 @@ var (
 		gate.SpanJob: api.SpanJob, gate.SpanKept: api.SpanKept, gate.SpanHold: api.SpanHold,
 		gate.SpanWait: api.SpanWait, gate.SpanFreeze: api.SpanFreeze,
 	}
-	verdicts = map[gate.Verdict]api.Verdict{gate.Succeeded: api.VerdictSuccess, gate.Failed: api.VerdictFailure}
 )
 
 // timeline returns an api.Timeline or an *api.Problem.
@@ -61,7 +60,7 @@ func (t *tableReader) span(x *gate.Span) api.Span {
 		Kind: spanKinds[x.Kind], User: x.User.Name(), RunID: x.Run, Token: x.Token, Mode: api.Mode(x.Mode.String()),
 		Scope: scopeOf(x.Name, x.Scope), Reason: x.Reason, Client: clientOrNil(Client(&x.Client)),
 		StartedAt: WallTime(x.At), WaitedMS: x.Waited.Milliseconds(), HeldMS: t.since(x.At), BuildNumber: x.BuildNumber,
-		End: api.End(x.End.String()), Verdict: verdicts[x.Verdict], Failure: x.Failure, By: operator(x.By),
+		End: api.End(x.End.String()), Verdict: Verdict(x.Verdict), Failure: x.Failure, By: operator(x.By),
 	}
 	span.Key, span.Ref = keyAndRef(x.Name)
 	if x.Order != 0 {

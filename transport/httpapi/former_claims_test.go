@@ -1,0 +1,50 @@
+package httpapi_test
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"lockd/api"
+	"lockd/cluster"
+	"lockd/transport/httpapi"
+)
+
+func TestAtLevel6AReleaseWithSeqOrFromLockctlIsASuccess(t *testing.T) {
+	atLevel6 := func(n *cluster.Node) httpapi.Node { return levelled{n, new(uint32(6))} }
+	withWrappedNode(t, atLevel6, func(t *testing.T, h *harness) {
+		for i, c := range []struct {
+			fields, agent string
+			want          api.Verdict
+		}{
+			{`,"seq":1`, "python", api.VerdictSuccess},
+			{"", "lockctl", api.VerdictSuccess},
+			{"", "lockd-release", api.VerdictNeither},
+		} {
+			fields := fmt.Sprintf(`"ref":"job%d","run_id":"r","session":%q`, i, h.open("1m"))
+			h.acquire(fields).is(200)
+			var got api.LockReleased
+			h.call(t.Context(), http.MethodPost, "/v1/locks/release", "{"+fields+c.fields+"}", "User-Agent", c.agent).
+				is(200).read(&got)
+			if got.Verdict != c.want {
+				t.Errorf("%+v: verdict %q", c, got.Verdict)
+			}
+		}
+	})
+}
+
+func TestTheLogNamesAClientThatStatesNoOutcome(t *testing.T) {
+	for fields, isLogged := range map[string]bool{
+		`,"seq":1`: true, `,"seq":1,"success":true`: false, `,"seq":1,"unfinished":true`: false, "": false,
+	} {
+		log := logOf(t, func(_, ci *harness) {
+			named := `"ref":"prod","run_id":"r","session":"` + ci.open("1m") + `"`
+			ci.acquire(named).is(200)
+			ci.post("/v1/locks/release", "{"+named+fields+"}").is(200)
+		})
+		if (strings.Contains(log, "a release states no outcome") && strings.Contains(log, "user=ci")) != isLogged {
+			t.Errorf("%q: %s", fields, log)
+		}
+	}
+}
