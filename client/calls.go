@@ -332,7 +332,7 @@ func (c *Client) LossList(ctx context.Context, search string, p Page, opts ...Re
 	}, "search", search)
 }
 
-// Check fails with ErrNotHeld unless a token belongs to a present hold. A node of 0.9.0 reports that in Valid instead.
+// Check fails with ErrNotHeld unless a token belongs to a present hold.
 func (c *Client) Check(ctx context.Context, r api.Check) (*api.Checked, error) {
 	check, err := newPost("/v1/check", r)
 	if err != nil {

@@ -23,11 +23,7 @@ func (s Style) Occupied(p *api.Problem) string {
 	holds, freezes := len(p.Holders), 0
 	for _, c := range p.Conflicts {
 		freezes += len(c.Freezes)
-		for _, h := range c.Holders {
-			if !h.Freeze { // nodes of 0.9.0 add a false hold for a freeze
-				holds++
-			}
-		}
+		holds += len(c.Holders)
 	}
 	text := s.clauses(p)
 	switch {

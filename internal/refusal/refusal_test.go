@@ -10,17 +10,15 @@ import (
 
 func TestARefusalSaysThatThereMayBeMoreOnlyIfAListIsFull(t *testing.T) {
 	for _, c := range []struct {
-		holds, falseHolds, freezes int
-		want                       bool
+		holds, freezes int
+		want           bool
 	}{
 		{holds: maxListed, want: true},
 		{freezes: maxListed, want: true},
 		{holds: maxListed - 1, freezes: maxListed - 1},
-		{holds: maxListed - 1, falseHolds: 1, freezes: 1},
 	} {
-		falseHolds := slices.Repeat([]api.Hold{{Ref: "a", Freeze: true}}, c.falseHolds)
 		holds := slices.Repeat([]api.Hold{{Ref: "a", RunID: "job"}}, c.holds)
-		conflict := api.Conflict{Ref: "a", Holders: append(falseHolds, holds...), Freezes: make([]api.Freeze, c.freezes)}
+		conflict := api.Conflict{Ref: "a", Holders: holds, Freezes: make([]api.Freeze, c.freezes)}
 		text := Style{}.Occupied(&api.Problem{Conflicts: []api.Conflict{conflict}})
 		if strings.HasSuffix(text, "; there may be more") != c.want {
 			t.Errorf("%+v: %s", c, text)

@@ -41,7 +41,7 @@ func TestARefusedFieldFailsTheCallAndNamesTheUpgradeStep(t *testing.T) {
 	const (
 		finish     = "upgrade all nodes, then run `lockctl upgrade finish`"
 		unknown    = `field "%s" is unknown; leave it out or correct its name`
-		aboveLevel = "invalid command: %s needs level 6, and the cluster is at level 5; " + finish
+		aboveLevel = "invalid command: %s needs level 7, and the cluster is at level 6; " + finish
 	)
 	for _, field := range []string{"limit", "outer_run_id", "failure", "unfinished"} {
 		for detail, step := range map[string]string{unknown: "upgrade the cluster", aboveLevel: finish} {
