@@ -145,7 +145,7 @@ func (g *guardState) releaseAfterClose(ctx context.Context) error {
 	s.mu.Lock()
 	for _, h := range g.holds {
 		if h.guards == 0 {
-			holds = append(holds, &hold{name: h.name, token: h.token, failed: h.failed})
+			holds = append(holds, &hold{name: h.name, token: h.token, outcome: h.outcome})
 		}
 	}
 	s.mu.Unlock()

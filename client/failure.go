@@ -35,23 +35,32 @@ const (
 		", which counts as a failure. Call Guard.Succeed when the work is done"
 )
 
+// A workOutcome is what a release tells the cluster about the work (rule 29): a success, or else Failed. The client
+// never sends the zero value.
+type workOutcome struct {
+	success bool
+	api.Failed
+}
+
 // unfinished is the outcome of a hold until a guard reports another.
-var unfinished = api.Failed{Unfinished: true}
+var unfinished = workOutcome{Failed: api.Failed{Unfinished: true}}
 
 // outcome decides what the cluster is told of a release (rule 29). lacksClaim says that the cluster records a failure
 // only because no success was claimed. The caller must hold session.mu, and must have set g.err.
-func (g *guardState) outcome(r report) (outcome api.Failed, lacksClaim bool) {
+func (g *guardState) outcome(r report) (outcome workOutcome, lacksClaim bool) {
 	switch {
 	case r.kind == reportFailure:
 		r.failure.Unfinished = r.failure.Unfinished || g.err != nil // the loss or Close has stopped the work
-		return r.failure, false
+		return workOutcome{Failed: r.failure}, false
 	case r.kind == reportSuccess && g.err == nil:
-		return api.Failed{}, false
+		return workOutcome{success: true}, false
 	case r.kind == reportAbandoned, errors.Is(g.err, ErrLost):
 		return unfinished, false
 	case slices.ContainsFunc(g.holds, func(h *hold) bool { return h.needsOutcome }):
+		// The client cannot leave this to the cluster: a node of 0.10.0 takes a release with a seq and no outcome for
+		// a success.
 		isLastGuard := slices.ContainsFunc(g.holds, func(h *hold) bool { return h.guards == 1 })
-		return api.Failed{Failure: unclaimedFailure}, isLastGuard
+		return workOutcome{Failed: api.Failed{Failure: unclaimedFailure}}, isLastGuard
 	}
 	return unfinished, false
 }

@@ -300,10 +300,10 @@ func (g *guardState) beginRelease(ctx context.Context, r report) (finish func())
 	if !isOpen {
 		g.err = cmp.Or(g.err, error(ErrClosed))
 	}
-	failed, lacksClaim := g.outcome(r)
+	outcome, lacksClaim := g.outcome(r)
 	g.cancel(ErrReleased)
-	unused, stopped := g.leaveHolds(failed)
-	if failed != unfinished {
+	unused, stopped := g.leaveHolds(outcome)
+	if outcome != unfinished {
 		s.unreported[g] = struct{}{}
 	}
 	s.mu.Unlock()
@@ -335,13 +335,13 @@ func (g *guardState) beginRelease(ctx context.Context, r report) (finish func())
 
 // leaveHolds takes the guard out of its session and its holds. It returns the holds that the caller must release, and
 // the lost ones that it must let go of. The caller must hold session.mu.
-func (g *guardState) leaveHolds(failed api.Failed) (unused []*hold, stopped []*stoppingHold) {
+func (g *guardState) leaveHolds(outcome workOutcome) (unused []*hold, stopped []*stoppingHold) {
 	s := g.s
 	delete(s.guards, g)
 	s.jobHasEnded.Store(s.key.call != nil && s.isJob())
 	for _, h := range g.holds {
 		h.guards--
-		h.failed = failed
+		h.outcome = outcome
 		unused = append(unused, s.takeUnused(h)...)
 		if lost := s.stopping[h]; lost != nil && h.guards == 0 {
 			stopped = append(stopped, lost)

@@ -54,8 +54,8 @@ type hold struct {
 	presumedLost bool
 	// releasing says that the hold has no users left and is being released.
 	releasing bool
-	// failed is the outcome that the last guard has reported, or unfinished.
-	failed api.Failed
+	// outcome is what the last guard has reported, or unfinished.
+	outcome workOutcome
 	// needsOutcome says that a guard was granted with UntilSuccess or KeepOnFailure.
 	needsOutcome bool
 	// queued says that an abandoned request for the reference may still wait in the queue.
@@ -162,7 +162,7 @@ func (s *session) hold(n holdName) *hold {
 	// A hold that is being released can only be met if the client and the cluster
 	// spell a name differently.
 	if h == nil || h.releasing {
-		h = &hold{name: n, failed: unfinished}
+		h = &hold{name: n, outcome: unfinished}
 		s.holds[n] = h
 	}
 	return h
@@ -223,7 +223,7 @@ func (s *session) cancelGuards(h *hold) {
 func (s *session) replace(h *hold) *hold {
 	next := *h
 	next.token, next.guards, next.presumedLost = 0, 0, false
-	next.failed, next.needsOutcome = unfinished, false
+	next.outcome, next.needsOutcome = unfinished, false
 	s.holds[h.name] = &next
 	return &next
 }

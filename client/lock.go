@@ -213,7 +213,9 @@ func (c *Client) acquireOnce(ctx context.Context, r *lockRequest, wait time.Dura
 func (s *session) refuseLateCopies(ctx context.Context, run string) {
 	once := s.seqs.next()
 	once.Done = append(once.Done, s.seqs.abandonedBy(run)...)
-	raw, err := encode(api.KeyRelease{Key: run, RunID: run, Token: noToken, Session: s.id, Once: once})
+	raw, err := encode(api.KeyRelease{
+		Key: run, RunID: run, Token: noToken, Session: s.id, Once: once, Failed: unfinished.Failed,
+	})
 	if err == nil {
 		release := wire.Request{Method: http.MethodPost, Path: "/v1/keys/release", Body: raw}
 		_, err = s.c.doUntilDecided(ctx, &call{Request: release, repeatable: true})

@@ -69,13 +69,13 @@ func (s *session) withoutHeldElsewhere(ctx context.Context, holds []*hold) []*ho
 
 // commonOutcome returns what one release can report for all holds. They differ if an abandoned acquire has outlasted
 // the guard of one of its names.
-func commonOutcome(holds []*hold) api.Failed {
+func commonOutcome(holds []*hold) workOutcome {
 	for _, h := range holds[1:] {
-		if h.failed != holds[0].failed {
+		if h.outcome != holds[0].outcome {
 			return unfinished
 		}
 	}
-	return holds[0].failed
+	return holds[0].outcome
 }
 
 // releaseRemaining is called when the cluster has released none of the holds because it
@@ -97,7 +97,7 @@ func (s *session) releaseRemaining(ctx context.Context, holds []*hold, notHeld e
 			continue // as for most references of a pool whose acquire was given up
 		}
 		one := holds[i : i+1]
-		outcome := h.failed
+		outcome := workOutcome{Failed: h.outcome.Failed}
 		outcome.Unfinished = true // the work has lost a part of its lock
 		err := s.sendRelease(ctx, one, outcome)
 		if errors.Is(err, ErrNotHeld) {
@@ -108,7 +108,7 @@ func (s *session) releaseRemaining(ctx context.Context, holds []*hold, notHeld e
 	return failed
 }
 
-func (s *session) sendRelease(ctx context.Context, holds []*hold, failed api.Failed) error {
+func (s *session) sendRelease(ctx context.Context, holds []*hold, outcome workOutcome) error {
 	// A release names the token, so that it does not end a later hold of the same run.
 	token := func(h *hold) uint64 {
 		if h.uncertain {
@@ -119,7 +119,10 @@ func (s *session) sendRelease(ctx context.Context, holds []*hold, failed api.Fai
 	first := holds[0]
 	closes := s.beginClosing(holds)
 	path, body := "/v1/locks/release", func(once api.Once) any {
-		r := api.LockRelease{RunID: first.name.run, Session: s.id, Once: once, Failed: failed, Close: closes}
+		r := api.LockRelease{
+			RunID: first.name.run, Session: s.id, Once: once,
+			Success: outcome.success, Failed: outcome.Failed, Close: closes,
+		}
 		for _, h := range holds {
 			r.Refs = append(r.Refs, api.LockGive{Ref: h.name.name, Token: token(h)})
 		}
@@ -129,7 +132,7 @@ func (s *session) sendRelease(ctx context.Context, holds []*hold, failed api.Fai
 		path, body = "/v1/keys/release", func(once api.Once) any {
 			return &api.KeyRelease{
 				Key: first.name.name, RunID: first.name.run, Token: token(first), Session: s.id, Once: once,
-				Failed: failed, Close: closes,
+				Success: outcome.success, Failed: outcome.Failed, Close: closes,
 			}
 		}
 	}

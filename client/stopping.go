@@ -48,10 +48,10 @@ func (s *session) letGo(lost *stoppingHold) {
 	if lost.ctx.Err() != nil {
 		return
 	}
-	n := lost.name
-	path, body := "/v1/locks/release", any(api.LockRelease{Ref: n.name, RunID: n.run, Token: lost.token})
+	n, failed := lost.name, unfinished.Failed
+	path, body := "/v1/locks/release", any(api.LockRelease{Ref: n.name, RunID: n.run, Token: lost.token, Failed: failed})
 	if n.isKey {
-		path, body = "/v1/keys/release", api.KeyRelease{Key: n.name, RunID: n.run, Token: lost.token}
+		path, body = "/v1/keys/release", api.KeyRelease{Key: n.name, RunID: n.run, Token: lost.token, Failed: failed}
 	}
 	if r, err := newPost(path, body); err == nil {
 		_, _ = s.c.do(lost.ctx, r) // the response is not_held; without one, the cluster's timer unblocks the name

@@ -3,6 +3,7 @@ package scenario
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"io"
 	"maps"
 	"net"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"lockd/api"
 	"lockd/cluster"
 	"lockd/cluster/raftstore"
 	"lockd/transport/httpapi"
@@ -47,6 +49,7 @@ func startNode(t *testing.T, host string) http.Handler {
 // link is the network between one client and its node. It is the listener and the handler of an
 // HTTP server whose connections are pipes.
 type link struct {
+	t      *testing.T
 	node   http.Handler
 	conns  chan net.Conn
 	closed chan struct{}
@@ -69,7 +72,7 @@ type fault struct {
 }
 
 func newLink(t *testing.T, node http.Handler) *link {
-	l := &link{node: node, conns: make(chan net.Conn), closed: make(chan struct{}), faults: map[string]*fault{}}
+	l := &link{t: t, node: node, conns: make(chan net.Conn), closed: make(chan struct{}), faults: map[string]*fault{}}
 	server := &http.Server{Handler: l}
 	go server.Serve(l)
 	t.Cleanup(func() { check(t, server.Close()) })
@@ -108,6 +111,9 @@ func (l *link) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	r.Body = io.NopCloser(bytes.NewReader(body))
+	if path.Base(r.URL.Path) == "release" && !statesOneOutcome(body) {
+		l.t.Errorf("a release must state one outcome: %s", body)
+	}
 	f := l.record(kindOf(r, body))
 	if f != nil && f.action == "refuse" {
 		http.Error(w, "refused by a proxy", http.StatusForbidden)
@@ -125,6 +131,20 @@ func (l *link) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	maps.Copy(w.Header(), response.Header())
 	w.WriteHeader(response.Code)
 	_, _ = response.Body.WriteTo(w) // the client notices a failure
+}
+
+// statesOneOutcome reports whether a release leaves the node nothing to infer. A cancellation with an error has both
+// failure and unfinished.
+func statesOneOutcome(body []byte) bool {
+	var r api.LockRelease
+	if json.Unmarshal(body, &r) != nil {
+		return false
+	}
+	isNoSuccess := r.Failure != "" || r.Unfinished
+	if r.Withdraw {
+		return !r.Success && !isNoSuccess
+	}
+	return r.Success != isNoSuccess
 }
 
 // kindOf returns the word by which a scenario names r, or "" if it has none.

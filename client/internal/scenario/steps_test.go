@@ -169,7 +169,7 @@ func (w *world) callClient(name, method string, a arguments) {
 		case "LockAcquire":
 			_, err = c.LockAcquire(ctx, api.LockAcquire{Refs: a.refs, RunID: a.run, TTL: api.Duration(time.Hour)})
 		case "LockRelease":
-			_, err = c.LockRelease(ctx, api.LockRelease{Ref: a.refs[0].Ref, RunID: a.run})
+			_, err = c.LockRelease(ctx, api.LockRelease{Ref: a.refs[0].Ref, RunID: a.run, Success: true})
 		case "LockDowngrade":
 			_, err = c.LockDowngrade(ctx, api.LockDowngrade{Ref: a.refs[0].Ref, RunID: a.run})
 		case "LockBreak":
