@@ -3,11 +3,12 @@ package client
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
+	"encoding/hex"
 	"fmt"
 	"math"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"time"
 
@@ -22,8 +23,10 @@ import (
 // because a run that holds a lock may acquire it once more (rule 3). Without a seq, a copy at
 // a node that hangs can take the lock again after its release (rule 12).
 //
-// If a call takes a hold from a guard of this client, that guard has ended when the call returns. Before
-// a release, a downgrade or the close of a session, it ends even if the cluster then refuses the call.
+// The sessions that a Client opens with these calls are one client of the cluster (rule 32). A guard's session is
+// elsewhere for them. So a call takes a hold from a guard only if it names its token or its session, or is a downgrade.
+// The guard then ends before the call is sent, even if the cluster refuses the call. After a break, it has ended when
+// the call returns.
 
 // Page selects a part of a list: at most Limit names that start with Prefix and sort after
 // After. A Limit of zero leaves it to the server. If there are more, Next of the answer is the
@@ -142,12 +145,19 @@ func (p Page) query() []string {
 
 // post sends a command and waits until it is decided.
 func post[T any](ctx context.Context, c *Client, path string, body any, repeatable bool, poll time.Duration) (*T, error) {
+	return postAs[T](ctx, c, "", path, body, repeatable, poll)
+}
+
+// postAs is post with a client id, which may be empty.
+func postAs[T any](
+	ctx context.Context, c *Client, id, path string, body any, repeatable bool, poll time.Duration,
+) (*T, error) {
 	r, err := newPost(path, body)
 	if err != nil {
 		return nil, err
 	}
 	r.repeatable, r.Poll = repeatable, poll
-	r.NoLateCopy = true
+	r.ClientID, r.NoLateCopy = id, true
 	response, err := c.doUntilDecided(ctx, r)
 	if err != nil {
 		return nil, err
@@ -164,9 +174,26 @@ func newPost(path string, body any) (*call, error) {
 	return &call{Request: wire.Request{Method: http.MethodPost, Path: path, Body: raw}, repeatable: true}, nil
 }
 
-// remove sends a DELETE without a seq.
-func remove[T any](ctx context.Context, c *Client, path string) (*T, error) {
-	return fetch[T](ctx, c, &call{Request: wire.Request{Method: http.MethodDelete, Path: path, NoLateCopy: true}})
+// remove sends a DELETE without a seq. id is as for postAs.
+func remove[T any](ctx context.Context, c *Client, id, path string) (*T, error) {
+	r := wire.Request{Method: http.MethodDelete, Path: path, ClientID: id, NoLateCopy: true}
+	return fetch[T](ctx, c, &call{Request: r})
+}
+
+// idFor returns the client id for a command that names session, or none, and opens it with open, unless that is nil.
+// An id keeps the command off the stream. So it is empty if the session supplies it, and until a session has it.
+func (c *Client) idFor(session string, open *api.SessionOpen) string {
+	if open != nil {
+		var random [8]byte
+		rand.Read(random[:])
+		c.id.CompareAndSwap(nil, new(hex.EncodeToString(random[:])))
+	}
+	id := c.id.Load()
+	isKnown := session != "" && open == nil
+	if id == nil || isKnown {
+		return ""
+	}
+	return *id
 }
 
 // isOnce reports whether the cluster applies copies of a command once.
@@ -188,23 +215,24 @@ func sessionPath(id string) string { return "/v1/sessions/" + url.PathEscape(id)
 func (c *Client) KeyAcquire(ctx context.Context, r api.KeyAcquire) (*api.KeyAcquired, error) {
 	var delay time.Duration
 	r.Poll, delay = pollOf(r.Wait, r.Poll)
-	return changeRun(ctx, c, r.RunID, among(keyName(r.RunID, r.Key)), nil, func() (*api.KeyAcquired, error) {
-		return post[api.KeyAcquired](ctx, c, "/v1/keys/acquire", r, true, delay)
-	})
+	return postAs[api.KeyAcquired](ctx, c, c.idFor(r.Session, r.Open), "/v1/keys/acquire", r, true, delay)
 }
 
 // KeyRelease releases a key. Set r.Success to record a success (rule 29).
 func (c *Client) KeyRelease(ctx context.Context, r api.KeyRelease) (*api.KeyReleased, error) {
-	takes := func(held api.NamedHold) bool { return isNamed(held, r.Key, "", r.Token) }
-	return changeRun(ctx, c, r.RunID, among(keyName(r.RunID, r.Key)), takes, func() (*api.KeyReleased, error) {
-		return post[api.KeyReleased](ctx, c, "/v1/keys/release", r, isOnce(r.Session, r.Once), 0)
-	})
+	c.cancelGuardsOf(keyName(r.RunID, r.Key), r.Token, r.Session)
+	id := c.idFor(r.Session, nil)
+	return postAs[api.KeyReleased](ctx, c, id, "/v1/keys/release", r, isOnce(r.Session, r.Once), 0)
 }
 
 // KeyBreak ends the hold of a key with the given token, for an operator. With r.Request in place of
 // the token, it takes that waiting request out of the queue.
 func (c *Client) KeyBreak(ctx context.Context, r api.KeyBreak) (*api.BrokenAnswer, error) {
-	return c.breakHold(ctx, "/v1/keys/break", keyName("", r.Key), r, isOnce(r.Session, r.Once))
+	broken, err := post[api.BrokenAnswer](ctx, c, "/v1/keys/break", r, isOnce(r.Session, r.Once), 0)
+	if err == nil {
+		c.cancelGuardsOf(keyName(broken.RunID, r.Key), r.Token, "")
+	}
+	return broken, err
 }
 
 // KeyGet reads one key with its holders and waiting requests. If these are many, they come from
@@ -228,64 +256,42 @@ func (c *Client) KeyList(ctx context.Context, p Page, opts ...ReadOption) (*api.
 // decided. r must name a lifetime: Session or TTL for a lease, or else Persistent or HoldFor for a hold that
 // outlives this process.
 func (c *Client) LockAcquire(ctx context.Context, r api.LockAcquire) (*api.LockAcquired, error) {
-	names := []holdName{refName(r.RunID, r.Ref)}
-	for _, want := range r.Refs {
-		names = append(names, refName(r.RunID, want.Ref))
-	}
 	var delay time.Duration
 	r.Poll, delay = pollOf(r.Wait, r.Poll)
-	concerns := func(n holdName) bool { return r.Where != nil || among(names...)(n) }
-	return changeRun(ctx, c, r.RunID, concerns, nil, func() (*api.LockAcquired, error) {
-		return post[api.LockAcquired](ctx, c, "/v1/locks/acquire", r, true, delay)
-	})
+	return postAs[api.LockAcquired](ctx, c, c.idFor(r.Session, r.Open), "/v1/locks/acquire", r, true, delay)
 }
 
 // LockRelease releases references, all or none. Set r.Success to record a success (rule 29).
 func (c *Client) LockRelease(ctx context.Context, r api.LockRelease) (*api.LockReleased, error) {
-	send := func() (*api.LockReleased, error) {
-		return post[api.LockReleased](ctx, c, "/v1/locks/release", r, isOnce(r.Session, r.Once), 0)
+	if !r.Withdraw {
+		for _, give := range append([]api.LockGive{{Ref: r.Ref, Token: r.Token}}, r.Refs...) {
+			c.cancelGuardsOf(refName(r.RunID, give.Ref), give.Token, r.Session)
+		}
 	}
-	if r.Withdraw { // it takes no hold
-		return send()
-	}
-	names := []holdName{refName(r.RunID, r.Ref)}
-	for _, give := range r.Refs {
-		names = append(names, refName(r.RunID, give.Ref))
-	}
-	takes := func(held api.NamedHold) bool {
-		return isNamed(held, "", r.Ref, r.Token) ||
-			slices.ContainsFunc(r.Refs, func(give api.LockGive) bool { return isNamed(held, "", give.Ref, give.Token) })
-	}
-	return changeRun(ctx, c, r.RunID, among(names...), takes, send)
+	id := c.idFor(r.Session, nil)
+	return postAs[api.LockReleased](ctx, c, id, "/v1/locks/release", r, isOnce(r.Session, r.Once), 0)
 }
 
-// LockDowngrade weakens a hold.
+// LockDowngrade weakens a hold. Set r.Token, or it may weaken a hold that the run gets meanwhile.
 func (c *Client) LockDowngrade(ctx context.Context, r api.LockDowngrade) (*api.LockAcquired, error) {
-	takes := func(held api.NamedHold) bool {
-		has := strength{held.Mode == api.Exclusive, held.Scope == api.Tree}
-		return isNamed(held, "", r.Ref, r.Token) && has.weakened(r.Mode, r.Scope) != has
-	}
 	name := refName(r.RunID, r.Ref)
-	unblock := c.beginDowngrade(name)
-	defer unblock()
-	return changeRun(ctx, c, r.RunID, among(name), takes, func() (*api.LockAcquired, error) {
-		return post[api.LockAcquired](ctx, c, "/v1/locks/downgrade", r, isOnce(r.Session, r.Once), 0)
+	c.visitHolds(name, func(s *session, h *hold) {
+		if r.Token == 0 || r.Token == h.token {
+			s.weaken(h, nil, r.Mode, r.Scope)
+		}
 	})
+	defer c.visitHolds(name, func(s *session, _ *hold) { // a Lock may have been granted meanwhile
+		s.noteDowngrade(name)
+		s.requestReconcile()
+	})
+	return post[api.LockAcquired](ctx, c, "/v1/locks/downgrade", r, isOnce(r.Session, r.Once), 0)
 }
 
 // LockBreak is KeyBreak for a reference.
 func (c *Client) LockBreak(ctx context.Context, r api.LockBreak) (*api.BrokenAnswer, error) {
-	return c.breakHold(ctx, "/v1/locks/break", refName("", r.Ref), r, isOnce(r.Session, r.Once))
-}
-
-// breakHold breaks a hold of name. The answer says of which run.
-func (c *Client) breakHold(
-	ctx context.Context, path string, name holdName, body any, repeatable bool,
-) (*api.BrokenAnswer, error) {
-	broken, err := post[api.BrokenAnswer](ctx, c, path, body, repeatable, 0)
+	broken, err := post[api.BrokenAnswer](ctx, c, "/v1/locks/break", r, isOnce(r.Session, r.Once), 0)
 	if err == nil {
-		name.run = broken.RunID
-		c.reconcileNow(ctx, name.run, c.sessionsOfRun(name.run), among(name))
+		c.cancelGuardsOf(refName(broken.RunID, r.Ref), r.Token, "")
 	}
 	return broken, err
 }
@@ -345,7 +351,7 @@ func (c *Client) Check(ctx context.Context, r api.Check) (*api.Checked, error) {
 // SessionOpen opens a session, which the caller must keep alive and close. If the answer
 // is lost, SessionOpen opens another one, and the first expires.
 func (c *Client) SessionOpen(ctx context.Context, r api.SessionOpen) (*api.SessionOpened, error) {
-	return post[api.SessionOpened](ctx, c, "/v1/sessions", r, true, 0)
+	return postAs[api.SessionOpened](ctx, c, c.idFor("", &r), "/v1/sessions", r, true, 0)
 }
 
 // SessionKeepalive renews a session. Its lease counts from before the call, not from the
@@ -371,11 +377,12 @@ func (c *Client) SessionKeepalives(ctx context.Context, ids []string) (*api.Kept
 
 // SessionClose closes a session and releases its holds.
 func (c *Client) SessionClose(ctx context.Context, id string) (*api.ReleasedCount, error) {
-	own := c.findSessions(func(s *session) bool { return s.id == id })
-	for _, s := range own {
-		s.end(ErrSessionEnded)
+	for _, s := range c.openSessions() {
+		if s.id == id {
+			s.end(ErrSessionEnded)
+		}
 	}
-	return remove[api.ReleasedCount](ctx, c, sessionPath(id))
+	return remove[api.ReleasedCount](ctx, c, "", sessionPath(id))
 }
 
 // SessionGet reads one session.
@@ -401,7 +408,7 @@ func (c *Client) RunGet(ctx context.Context, run string, opts ...ReadOption) (*a
 }
 
 // RunRelease releases everything that a run holds, and withdraws its waiting request. It fails with ErrNotHeld if
-// the run holds or waits in a session of another client (rule 32).
+// the run holds or waits in the session of a guard or of another client (rule 32).
 func (c *Client) RunRelease(ctx context.Context, run string) (*api.ReleasedCount, error) {
 	return c.RunReleaseIn(ctx, run, "")
 }
@@ -412,10 +419,12 @@ func (c *Client) RunReleaseIn(ctx context.Context, run, session string) (*api.Re
 	if session != "" {
 		query.Set("session", session)
 	}
-	takes := func(api.NamedHold) bool { return true }
-	return changeRun(ctx, c, run, anyName, takes, func() (*api.ReleasedCount, error) {
-		return remove[api.ReleasedCount](ctx, c, "/v1/runs?"+query.Encode())
-	})
+	for _, s := range c.openSessions() {
+		if s.id == session {
+			s.cancelRun(run)
+		}
+	}
+	return remove[api.ReleasedCount](ctx, c, c.idFor(session, nil), "/v1/runs?"+query.Encode())
 }
 
 // Status reads what one node knows of the cluster. It works without a quorum.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/tls"
-	"encoding/hex"
 	"fmt"
 	"slices"
 	"strconv"
@@ -33,6 +32,8 @@ type Client struct {
 	// Run ids are runPrefix and the next number.
 	runPrefix string
 	runs      atomic.Uint64
+	// id is nil until the program opens a session through the HTTP API: see idFor.
+	id atomic.Pointer[string]
 	// quietUntil, on the clock now, is when the client may log again that no node serves.
 	quietUntil atomic.Int64
 	// warnedOfMode says that the client has logged that it ignores a limit which contradicts the mode.
@@ -124,19 +125,11 @@ func newClient(cfg Config, tlsConfig *tls.Config, now func() time.Duration) *Cli
 	c.ctx, c.cancel = context.WithCancelCause(context.Background())
 	c.wire = wire.New(wire.Config{
 		UserAgent: strings.ReplaceAll(printable(cfg.Name, maxNameBytes), " ", "-"),
-		ClientID:  newClientID(),
 		Token:     cfg.token, TLS: tlsConfig, DialContext: cfg.DialContext,
 		PlainHTTP: cfg.PlainHTTP, OnLoss: c.onLoss, OnLanes: c.nodes.addLanes, BeforeHTTP: c.reread,
 		OnGoodbye: c.nodes.leave, BeforeStream: func() { c.process.awaitTurn() },
 	})
 	return c
-}
-
-// newClientID returns the id that makes the sessions of a client one client in the cluster (rule 32).
-func newClientID() string {
-	var id [8]byte
-	rand.Read(id[:])
-	return hex.EncodeToString(id[:])
 }
 
 // newRunID returns a run id that no other call gets.

@@ -56,7 +56,8 @@ func (c *Client) close(ctx context.Context) error {
 
 type afterCloseKey struct{}
 
-// afterClose returns a context whose commands are sent although Close has ended their session.
+// afterClose returns a context whose commands are sent although their session has ended for the client, as
+// after Close.
 func afterClose(ctx context.Context) context.Context {
 	return context.WithValue(ctx, afterCloseKey{}, true)
 }
@@ -123,11 +124,17 @@ func (s *session) reportOutcomes(ctx context.Context) error {
 	s.mu.Lock()
 	guards := slices.Collect(maps.Keys(s.unreported))
 	s.mu.Unlock()
-	for batch := range slices.Chunk(guards, maxClosingReleases) {
+	return inBatches(guards, func(g *guardState) error { return g.releaseAfterClose(ctx) })
+}
+
+// inBatches calls send for closingBatch items at a time. It stops after a batch with an error, so that an outage costs
+// only one timeout.
+func inBatches[T any](items []T, send func(T) error) error {
+	for batch := range slices.Chunk(items, closingBatch) {
 		errs := make([]error, len(batch))
 		var sending sync.WaitGroup
-		for i, g := range batch {
-			sending.Go(func() { errs[i] = g.releaseAfterClose(ctx) })
+		for i, item := range batch {
+			sending.Go(func() { errs[i] = send(item) })
 		}
 		sending.Wait()
 		if err := cmp.Or(errs...); err != nil {
@@ -152,11 +159,7 @@ func (g *guardState) releaseAfterClose(ctx context.Context) error {
 	if len(holds) == 0 {
 		return nil
 	}
-	ctx = afterClose(ctx)
-	err := s.sendRelease(ctx, holds, commonOutcome(holds))
-	if errors.Is(err, ErrNotHeld) {
-		err = s.releaseRemaining(ctx, holds, err)
-	}
+	err := s.giveBack(afterClose(ctx), holds)
 	if isGone := errors.Is(err, ErrNotHeld) || errors.Is(err, ErrSessionNotFound); err != nil && !isGone {
 		return err
 	}
@@ -173,13 +176,15 @@ func (s *session) markReported(g *guardState) {
 // finishClose closes the sessions and the connections.
 func (c *Client) finishClose(ctx context.Context, open []*session) error {
 	defer close(c.closed)
-	var failed error
 	for _, s := range open {
 		s.releaseGuards()
-		if err := s.close(ctx); err != nil && failed == nil {
-			failed = fmt.Errorf("client: session %s was not closed and will expire: %w", s.id, err)
-		}
 	}
+	failed := inBatches(open, func(s *session) error {
+		if err := s.close(ctx); err != nil {
+			return fmt.Errorf("client: session %s was not closed and will expire: %w", s.id, err)
+		}
+		return nil
+	})
 	_ = c.background.Wait(context.Background()) // all goroutines end with c.ctx
 	c.wire.Close()
 	return failed

@@ -26,8 +26,6 @@
 // Therefore pass [Guard.Token] with each write, and let the storage refuse a token that is
 // lower than one it has seen.
 //
-// If a Client itself takes a hold from one of its guards, the context has ended when that call returns.
-//
 // [Client.Campaign] elects a leader with a lock, and [Client.Observe] follows who leads.
 //
 // # Several holders, and pools
@@ -39,7 +37,8 @@
 //
 // A run is what holds a lock. Each call of Lock is a run of its own, so that two goroutines
 // exclude each other in the same way as two machines. [WithRun] lets several calls belong to
-// one run, which can lock a name again that it holds.
+// one run. They still exclude each other, unless the context of a call descends from that of the
+// run's guard: such a call re-enters the lock, and may upgrade it.
 //
 // # Errors
 //

@@ -20,7 +20,6 @@ import (
 //
 // Campaign returns the result of lead if lead returns while it has the lock. Otherwise it returns an
 // error of Lock, such as the one of ctx or ErrForbidden. Reason tells observers who leads.
-// Candidates must not share a run.
 //
 // Each term has the outcome that WithLock would record for lead (rule 29), but a cancelled term reports no error.
 // The TTL is 15 s, unless Config.TTL or the TTL option sets another.
@@ -31,7 +30,7 @@ func (c *Client) Campaign(
 		return invalid("Campaign needs a function that leads")
 	}
 	opts = append(slices.Clip(opts), func(r *lockRequest) {
-		if !r.hasTTL {
+		if !r.hasTTL && c.config.TTL == 0 {
 			r.ttl = electionTTL
 		}
 	})

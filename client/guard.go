@@ -41,6 +41,8 @@ type guardState struct {
 	previousFailure *api.PreviousFailure
 	ctx             context.Context
 	cancel          context.CancelCauseFunc
+	// values is the parent of ctx.
+	values guardContext
 
 	// isDelivered says that Lock has returned the guard.
 	isDelivered atomic.Bool
@@ -88,14 +90,12 @@ func (r *lockRequest) need(grant api.LockGrant) strength {
 
 // newGuard returns the guard of granted names. The caller must hold s.mu, and the session
 // must not have ended.
-func (s *session) newGuard(ctx context.Context, r *lockRequest, granted acquired) *Guard {
+func (s *session) newGuard(ctx context.Context, r *lockRequest, granted []api.LockGrant) *Guard {
 	g := &guardState{s: s, run: r.run, isKey: r.isKey, released: make(chan struct{})}
-	g.ctx, g.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
-	for _, grant := range granted.locks {
+	g.values = guardContext{context.WithoutCancel(ctx), g}
+	g.ctx, g.cancel = context.WithCancelCause(&g.values)
+	for _, grant := range granted {
 		h := s.hold(holdName{run: r.run, isKey: r.isKey, name: grant.Ref})
-		if h.presumedLost {
-			h = s.replace(h)
-		}
 		if h.guards > 0 && !r.isKey && grant.Mode == api.Exclusive {
 			s.noteUpgrade(h)
 		}
@@ -105,7 +105,7 @@ func (s *session) newGuard(ctx context.Context, r *lockRequest, granted acquired
 		g.holds, g.needs = append(g.holds, h), append(g.needs, r.need(grant))
 		if grant.Slot != nil {
 			if g.slots == nil {
-				g.slots = make(map[string]int, len(granted.locks))
+				g.slots = make(map[string]int, len(granted))
 			}
 			g.slots[grant.Ref] = int(*grant.Slot)
 		}
@@ -203,14 +203,17 @@ func (g *Guard) Previous() *api.Previous { return g.state.previous }
 // (see Config.Margin) before the cluster can grant the lock to another run.
 //
 // The context has the values of the one that Lock was called with, but does not end with it.
+// A call with this context and WithRun(g.Run()) re-enters the lock.
 func (g *Guard) Context() context.Context { return g.state.ctx }
 
 // Err returns nil until Context is done. Afterwards it returns the cause of Context:
 // ErrReleased, ErrClosed or an error that wraps ErrLost. Err reads the clock, so it is right
 // even if the process was stopped and has just continued.
-func (g *Guard) Err() error {
-	g.state.s.isAlive()
-	return context.Cause(g.state.ctx)
+func (g *Guard) Err() error { return g.state.cause() }
+
+func (g *guardState) cause() error {
+	g.s.isAlive()
+	return context.Cause(g.ctx)
 }
 
 // Left returns how long Err stays nil if no further keepalive succeeds. It is zero if the
@@ -224,7 +227,7 @@ func (g *Guard) Left() time.Duration {
 
 // Lease returns how long the cluster will keep the lock from others if no further keepalive
 // succeeds: Left and the margin. It counts on after the lease was lost, and below zero when
-// others may have the lock. It says nothing about a lock that was broken or moved, or whose
+// others may have the lock. It says nothing about a lock that was broken, or whose
 // session the cluster has ended.
 func (g *Guard) Lease() time.Duration { return g.state.s.leaseLeft() + g.state.s.margin }
 
@@ -327,9 +330,7 @@ func (g *guardState) beginRelease(ctx context.Context, r report) (finish func())
 		for _, lost := range stopped {
 			s.letGo(lost)
 		}
-		if s.key.call != nil {
-			s.c.retire(s.key)
-		}
+		s.leave(g.run)
 	}
 }
 
@@ -338,7 +339,7 @@ func (g *guardState) beginRelease(ctx context.Context, r report) (finish func())
 func (g *guardState) leaveHolds(outcome workOutcome) (unused []*hold, stopped []*stoppingHold) {
 	s := g.s
 	delete(s.guards, g)
-	s.jobHasEnded.Store(s.key.call != nil && s.isJob())
+	s.jobHasEnded.Store(s.isOwn() && len(s.guards) == 0 && s.isJob())
 	for _, h := range g.holds {
 		h.guards--
 		h.outcome = outcome
@@ -351,8 +352,8 @@ func (g *guardState) leaveHolds(outcome workOutcome) (unused []*hold, stopped []
 }
 
 // Downgrade weakens the lock to the given mode and scope. An empty value keeps the present
-// one. The tokens stay the same. Waiting runs may get in at once. Other guards of the run
-// that have asked for more end with ErrTaken first. A Lock of the run that has not returned
+// one. The tokens stay the same. Waiting runs may get in at once. Other guards of the hold
+// that have asked for more end with ErrTaken first. A re-entry that has not returned
 // yet takes effect after the downgrade.
 //
 // It fails with ErrInvalidRequest if the lock would become stronger, and with ErrTaken if it
@@ -367,9 +368,10 @@ func (g *Guard) Downgrade(ctx context.Context, mode api.Mode, scope api.Scope) e
 	s := g.state.s
 	for _, h := range g.state.holds {
 		s.mu.Lock()
-		g.state.weaken(h, mode, scope)
+		s.weaken(h, g.state, mode, scope)
 		known := h.snapshot()
-		s.beginDowngrade(h.name)
+		s.noteDowngrade(h.name)
+		s.blockAcquires(h.name)
 		s.mu.Unlock()
 		_, err := command[struct{}](ctx, s, "/v1/locks/downgrade", queueing{}, func(once api.Once) any {
 			return api.LockDowngrade{
@@ -390,9 +392,10 @@ func (g *Guard) Downgrade(ctx context.Context, mode api.Mode, scope api.Scope) e
 	return nil
 }
 
-// weaken prepares the downgrade of h: it ends the other guards that need more. The caller must hold session.mu.
-func (g *guardState) weaken(h *hold, mode api.Mode, scope api.Scope) {
-	for other := range g.s.guards {
+// weaken prepares the downgrade of h: it ends the guards that need more, except g, which may be nil. The caller must
+// hold s.mu.
+func (s *session) weaken(h *hold, g *guardState, mode api.Mode, scope api.Scope) {
+	for other := range s.guards {
 		i := slices.Index(other.holds, h)
 		if i < 0 {
 			continue

@@ -24,22 +24,8 @@ func refName(run, ref string) holdName { return holdName{run: run, name: canonic
 
 func keyName(run, key string) holdName { return holdName{run: run, isKey: true, name: key} }
 
-// among returns a function that reports whether its argument is one of names.
-func among(names ...holdName) func(holdName) bool {
-	return func(n holdName) bool { return slices.Contains(names, n) }
-}
-
-func anyName(holdName) bool { return true }
-
-func namesOf(holds []*hold) (names []holdName) {
-	for _, h := range holds {
-		names = append(names, h.name)
-	}
-	return names
-}
-
-// hold counts who uses a name in a run. The cluster does not count: all guards and
-// acquires of a run share one hold, and one release ends it. So the last user of the
+// hold counts who uses a name in a run. The cluster does not count: a guard and its
+// re-entries share one hold, and one release ends it. So the last user of the
 // hold releases it. session.mu guards all fields.
 type hold struct {
 	name holdName
@@ -50,8 +36,6 @@ type hold struct {
 	// uncertain says that an acquire was given up before its outcome was known. The
 	// cluster may hold the name although token is zero, or with a later token.
 	uncertain bool
-	// presumedLost says that the guards were cancelled, although the cluster may still have the hold.
-	presumedLost bool
 	// releasing says that the hold has no users left and is being released.
 	releasing bool
 	// outcome is what the last guard has reported, or unfinished.
@@ -60,8 +44,8 @@ type hold struct {
 	needsOutcome bool
 	// queued says that an abandoned request for the reference may still wait in the queue.
 	queued bool
-	// ownRun says that the run was made for the first acquire. No other session then holds the
-	// name, which spares an abandoned acquire a withdrawal for each reference, and a read.
+	// ownRun says that the run was made for the first acquire. The run then has no persistent
+	// hold, which spares an abandoned acquire a withdrawal for each reference, and a read.
 	ownRun bool
 }
 
@@ -73,8 +57,6 @@ type pendingAcquire struct {
 	losses uint64
 	// downgraded lists the names that were downgraded meanwhile.
 	downgraded []holdName
-	// mayBeTaken says that another call of this client may have taken one of the names meanwhile.
-	mayBeTaken bool
 }
 
 func (a *pendingAcquire) wasDowngraded(h *hold) bool { return slices.Contains(a.downgraded, h.name) }
@@ -110,15 +92,14 @@ func (s *session) unblockAcquires(n holdName) {
 	close(b.done)
 }
 
-// beginDowngrade is like blockAcquires, and makes the pending acquires of n start again: the
-// cluster may grant them first and then downgrade the hold.
-func (s *session) beginDowngrade(n holdName) {
+// noteDowngrade makes the pending acquires of n start again: the cluster may grant them first and then downgrade the
+// hold. The caller must hold s.mu.
+func (s *session) noteDowngrade(n holdName) {
 	for a := range s.pending {
 		if slices.Contains(a.names, n) {
 			a.downgraded = append(a.downgraded, n)
 		}
 	}
-	s.blockAcquires(n)
 }
 
 // beginAcquire waits until none of the names is blocked, and then counts an acquire of them.
@@ -218,11 +199,48 @@ func (s *session) cancelGuards(h *hold) {
 	}
 }
 
+// cancelRun ends the guards of a run.
+func (s *session) cancelRun(run string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for g := range s.guards {
+		if g.run == run {
+			g.cancel(ErrTaken)
+		}
+	}
+}
+
+// cancelGuardsOf ends the guards whose hold a call of the HTTP API names by its token, or else by its session. The
+// cluster would report that later, and not at all to a session that the call names. The call may fail, so the guards'
+// Release still sends a release.
+func (c *Client) cancelGuardsOf(n holdName, token uint64, sessionID string) {
+	c.visitHolds(n, func(s *session, h *hold) {
+		isNamed := token == h.token
+		if token == 0 {
+			isNamed = sessionID == s.id
+		}
+		if isNamed {
+			s.cancelGuards(h)
+		}
+	})
+}
+
+// visitHolds calls visit, under session.mu, for each session that holds n or asks for it.
+func (c *Client) visitHolds(n holdName, visit func(*session, *hold)) {
+	for _, s := range c.openSessions() {
+		s.mu.Lock()
+		if h := s.holds[n]; h != nil {
+			visit(s, h)
+		}
+		s.mu.Unlock()
+	}
+}
+
 // replace returns the successor of a hold whose guards have ended. Their Release then leaves the
 // name alone. The caller must hold s.mu.
 func (s *session) replace(h *hold) *hold {
 	next := *h
-	next.token, next.guards, next.presumedLost = 0, 0, false
+	next.token, next.guards = 0, 0
 	next.outcome, next.needsOutcome = unfinished, false
 	s.holds[h.name] = &next
 	return &next

@@ -38,8 +38,6 @@ const (
 	lockPoll = 10 * time.Second
 	// maxWait is the longest wait that the server accepts.
 	maxWait = 366 * 24 * time.Hour
-	// noToken is the highest valid fencing token, which no hold has.
-	noToken = 1<<53 - 1
 	// overdueTime is how long after the end of its wait a request may stay queued before the client withdraws it.
 	overdueTime = 2 * time.Second
 	// outageTime is how long after the end of its wait an acquire lasts while no node serves. It is longer
@@ -56,8 +54,8 @@ const (
 	campaignPause = 250 * time.Millisecond
 	// closeWait is how long Close waits for WithLock and Campaign.
 	closeWait = 2 * time.Second
-	// maxClosingReleases is how many releases a closed client sends at the same time in one session.
-	maxClosingReleases = 32
+	// closingBatch is how many sessions a closed client closes at the same time, and how many releases it sends in each.
+	closingBatch = 32
 	// observePoll is how often an observer reads without an event, because its node may be cut off.
 	observePoll = 3 * time.Second
 

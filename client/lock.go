@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"time"
 
 	"lockd/api"
-	"lockd/client/internal/wire"
 	"lockd/internal/joblease"
 	"lockd/internal/patience"
 )
@@ -63,9 +61,10 @@ func (c *Client) AcquireKey(ctx context.Context, key string, opts ...Option) (*G
 var (
 	// errSessionOver says that an acquire failed because its session ended.
 	errSessionOver = errors.New("the session ended")
-	// errTakenAtOnce says that another call of the run has taken or weakened a grant before its guard
-	// was returned.
-	errTakenAtOnce = fmt.Errorf("%w by another call of the run", ErrTaken)
+	// errNotSent says that the session or the guard which an acquire had chosen ended before it was sent.
+	errNotSent = errors.New("the request was not sent")
+	// errDowngraded says that a grant was weakened before its guard was returned.
+	errDowngraded = fmt.Errorf("%w by a downgrade", ErrTaken)
 	// errOverdue says that a request was still queued after its wait.
 	errOverdue = errors.New("the wait timed out")
 )
@@ -142,32 +141,47 @@ func (r *lockRequest) remainingWait(ctx context.Context, began time.Time) time.D
 // canRepeat reports whether an acquire that failed with err can start again: because its
 // session ended, or because it has reached a limit that the caller did not set.
 func (r *lockRequest) canRepeat(err error) bool {
+	if errors.Is(err, errNotSent) {
+		return true
+	}
 	if r.latest {
 		return false // it would supersede newer requests
 	}
 	if errors.Is(err, errSessionOver) {
 		return true
 	}
-	if errors.Is(err, errTakenAtOnce) {
-		return true // it then takes effect after the other call
+	if errors.Is(err, errDowngraded) {
+		return true // it then takes effect after the downgrade
 	}
 	e, ok := errors.AsType[*Error](err)
 	hasTimedOut := ok && e.Problem.Code == api.CodeOccupied && e.Problem.WaitedMS != nil && !e.Problem.Withdrawn
 	return hasTimedOut && !r.waitLimited
 }
 
-// acquireOnce acquires in the current session.
-func (c *Client) acquireOnce(ctx context.Context, r *lockRequest, wait time.Duration, key sessionKey) (*Guard, error) {
-	s, err := c.session(ctx, key, r.reserve)
+// acquire makes one attempt of a call that is a user of s. Its guard takes its place as a user.
+func (s *session) acquire(ctx context.Context, r *lockRequest, wait time.Duration) (*Guard, error) {
+	guard, err := s.awaitGrant(ctx, r, wait)
 	if err != nil {
+		s.leave(r.run)
 		return nil, err
 	}
+	if context.Cause(guard.Context()) != errDowngraded {
+		return guard, nil
+	}
+	guard.cleanup.Stop()
+	if finish := guard.state.beginRelease(context.WithoutCancel(ctx), report{kind: reportAbandoned}); finish != nil {
+		go finish()
+	}
+	return nil, errDowngraded
+}
+
+func (s *session) awaitGrant(ctx context.Context, r *lockRequest, wait time.Duration) (*Guard, error) {
 	pending, err := s.beginAcquire(ctx, r.holdNames())
 	if err != nil {
 		return nil, err
 	}
 	if context.Cause(s.ctx) == errIdle { // it was closed just before beginAcquire
-		return c.acquireOnce(ctx, r, wait, key)
+		return nil, errNotSent
 	}
 	r.seq = 0
 	granted, err := s.sendAcquire(ctx, r, wait)
@@ -175,77 +189,52 @@ func (c *Client) acquireOnce(ctx context.Context, r *lockRequest, wait time.Dura
 	if errors.Is(err, errOverdue) {
 		granted, err = s.sendAcquire(ctx, r, 0) // the answer to a try says who is in the way
 	}
-	if uncertain && err != nil && r.seq != 0 {
+	uncertain = uncertain && err != nil
+	if uncertain && r.seq != 0 {
 		s.seqs.abandon(r.run, r.seq)
 	}
 	s.isAlive() // the answer may have waited in a buffer while this process was paused
 
 	s.mu.Lock()
 	var guard *Guard
-	if err == nil && s.ctx.Err() == nil {
+	over := context.Cause(s.ctx)
+	if err == nil && over == nil {
 		s.opening.Store(nil)
 		guard = s.newGuard(ctx, r, granted)
 		if s.losses != pending.losses {
 			s.requestReconcile() // the last comparison did not know of these holds
 		}
 		if slices.ContainsFunc(guard.state.holds, pending.wasDowngraded) {
-			guard.state.cancel(ErrTaken)
+			guard.state.cancel(errDowngraded)
 		}
 	}
-	s.endAcquire(r, pending, uncertain && err != nil && r.where == nil, wait > 0)
-	isOver := s.ctx.Err() != nil
+	closeCleansUp := s.isOwn() && !r.reenters
+	s.endAcquire(r, pending, uncertain && !closeCleansUp, wait > 0)
 	s.mu.Unlock()
-	switch {
-	case isOver:
-		if uncertain && !r.latest {
-			s.refuseLateCopies(ctx, r.run)
-		}
-		return nil, errors.Join(errSessionOver, err)
-	case guard == nil || r.ownRun:
+	if over == nil {
 		return guard, err
 	}
-	return s.confirm(ctx, r, guard, pending.mayBeTaken)
+	mayRemain := errors.Is(over, ErrLeaseExpired) && (err == nil || uncertain)
+	if mayRemain && !r.latest && !r.reenters {
+		s.vacate(ctx, r)
+	}
+	return nil, errors.Join(errSessionOver, err)
 }
 
-// refuseLateCopies makes the cluster refuse the abandoned commands of a session that is over for this
-// client only. A late copy of an acquire would move the run's next hold back to that session. Any
-// numbered command does this, by what it acknowledges, so it sends a release that releases nothing.
-func (s *session) refuseLateCopies(ctx context.Context, run string) {
-	once := s.seqs.next()
-	once.Done = append(once.Done, s.seqs.abandonedBy(run)...)
-	raw, err := encode(api.KeyRelease{
-		Key: run, RunID: run, Token: noToken, Session: s.id, Once: once, Failed: unfinished.Failed,
-	})
-	if err == nil {
-		release := wire.Request{Method: http.MethodPost, Path: "/v1/keys/release", Body: raw}
-		_, err = s.c.doUntilDecided(ctx, &call{Request: release, repeatable: true})
+// vacate takes back an acquire from a session that only the client has given up. The next attempt would otherwise wait
+// for its own request or grant, until that session expires.
+func (s *session) vacate(ctx context.Context, r *lockRequest) {
+	ctx, stop := merge(ctx, s.c.ctx)
+	defer stop()
+	if s.isOwn() {
+		_ = s.sendClose(ctx) // otherwise it expires
+		return
 	}
-	s.seqs.finish(once, isTableRefusal(err))
-}
-
-// confirm returns a new guard unless another call of its run has taken or weakened the grant. In that
-// case it releases the guard. mayBeTaken is that of its pendingAcquire.
-func (s *session) confirm(ctx context.Context, r *lockRequest, guard *Guard, mayBeTaken bool) (*Guard, error) {
-	answered := true
-	// Of two sessions that were granted the same hold, only the later one has it.
-	if others := s.otherSessionsWith(guard.state.holds); len(others) > 0 || mayBeTaken {
-		answered = s.c.reconcileNow(ctx, r.run, append(others, s), among(namesOf(guard.state.holds)...))
+	var holds []*hold
+	for _, n := range r.holdNames() {
+		holds = append(holds, &hold{name: n, uncertain: true, outcome: unfinished, ownRun: r.ownRun})
 	}
-	cause := guard.Err()
-	if cause == nil {
-		return guard, nil
-	}
-	guard.cleanup.Stop()
-	if finish := guard.state.beginRelease(context.WithoutCancel(ctx), report{kind: reportAbandoned}); finish != nil {
-		go finish()
-	}
-	switch {
-	case !errors.Is(cause, ErrTaken):
-		return nil, errSessionOver
-	case !answered && r.waitLimited:
-		return nil, fmt.Errorf("%w: no node has confirmed in time which session of the run has the lock", ErrUnavailable)
-	}
-	return nil, errTakenAtOnce
+	_ = s.giveBack(afterClose(ctx), holds) // likewise
 }
 
 // mayBeGranted reports whether the cluster may have granted an acquire that failed with
@@ -255,18 +244,6 @@ func mayBeGranted(err error) bool {
 		return e.mayBeApplied
 	}
 	return !isTableRefusal(err) && !errors.Is(err, ErrInvalidRequest) && !errors.Is(err, ErrTooLarge)
-}
-
-// sendAcquire sends an acquire until it is granted in this session. A late copy of a
-// request that the same run has sent in an earlier session can move the waiting request
-// to that session. Asking again moves what was granted to this one.
-func (s *session) sendAcquire(ctx context.Context, r *lockRequest, wait time.Duration) (acquired, error) {
-	for {
-		granted, err := s.sendAcquireOnce(ctx, r, wait)
-		if err != nil || granted.session == s.id || granted.session == "" {
-			return granted, err
-		}
-	}
 }
 
 // queueing says how long a command may wait in the queue. The zero value is for those that do not wait.
@@ -291,13 +268,7 @@ func (q queueing) poll() time.Duration {
 	return poll
 }
 
-// acquired is the answer to an acquire of a key or of references.
-type acquired struct {
-	locks   []api.LockGrant
-	session string
-}
-
-func (s *session) sendAcquireOnce(ctx context.Context, r *lockRequest, wait time.Duration) (acquired, error) {
+func (s *session) sendAcquire(ctx context.Context, r *lockRequest, wait time.Duration) ([]api.LockGrant, error) {
 	var q queueing
 	if wait > 0 {
 		q = queueing{wait: wait, overdue: r.overdue}
@@ -317,10 +288,9 @@ func (s *session) sendAcquireOnce(ctx context.Context, r *lockRequest, wait time
 			}
 		})
 		if err != nil {
-			return acquired{}, err
+			return nil, err
 		}
-		grant := api.LockGrant{Ref: granted.Key, Grant: granted.Grant, Slot: &granted.Slot}
-		return acquired{locks: []api.LockGrant{grant}, session: granted.Session}, nil
+		return []api.LockGrant{{Ref: granted.Key, Grant: granted.Grant, Slot: &granted.Slot}}, nil
 	}
 	granted, err := command[api.LockAcquired](ctx, s, "/v1/locks/acquire", q, func(once api.Once) any {
 		r.seq = once.Seq
@@ -332,7 +302,7 @@ func (s *session) sendAcquireOnce(ctx context.Context, r *lockRequest, wait time
 		return new(ask.Selecting(r.where))
 	})
 	if err != nil {
-		return acquired{}, err
+		return nil, err
 	}
-	return acquired{locks: granted.Locks, session: granted.Session}, nil
+	return granted.Locks, nil
 }

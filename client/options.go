@@ -16,21 +16,23 @@ import (
 // Option changes how a lock is acquired.
 type Option func(*lockRequest)
 
-// WithRun makes id the run that holds the lock. Within one Client, locks of one run do not
-// exclude each other: when the run already holds the lock, the call returns at once, and the last
-// of its guards to be released releases the lock. Without this option each call is a run of
-// its own, so that goroutines exclude each other.
+// WithRun makes id the run that holds the lock. The cluster refuses a deadlock among the locks of several runs. Without
+// this option each call is a run of its own.
 //
-// Guards share a hold only if they have the same TTL. Otherwise the later call takes the
-// lock over, and the earlier guards have ended with ErrTaken when it returns.
+// Two calls of one run exclude each other as they would in two processes (rule 32). The second waits, or fails with an
+// ErrOccupied whose Problem.SameRun is set.
 //
-// If the run holds the lock through another Client, the call waits for that, or fails with an
-// ErrOccupied whose Problem.SameRun is set. So give each worker a Client of its own if a task may
-// be delivered twice.
+// A call re-enters instead if its context descends from Guard.Context of a guard of this client and run, or from the
+// context that WithLock or Campaign pass. It then uses that guard's session and TTL. It shares the guard's holds and
+// may strengthen them, and the last of the guards to be released releases a hold. If that guard is lost and not yet
+// released, the call fails with the guard's error.
+//
+// A call with Where, OwnSession or another TTL cannot re-enter. Under a guard, it fails at once with such an
+// ErrOccupied if a lock of its run is in the way.
 func WithRun(id string) Option { return func(r *lockRequest) { r.run = id } }
 
 // OwnSession gives the call a session of its own, which its release closes. That saves a log entry in a program that
-// takes one lock and exits. The call takes the lock over from other guards of its run.
+// takes one lock and exits. The call cannot re-enter a lock: see WithRun.
 func OwnSession() Option { return func(r *lockRequest) { r.ownSession = true } }
 
 // Shared acquires a read lock: it excludes only exclusive locks.
@@ -107,8 +109,8 @@ func MinHold(d time.Duration) Option { return func(r *lockRequest) { r.minHold =
 // It needs MinHold.
 func UntilSuccess() Option { return func(r *lockRequest) { r.attributes.UntilSuccess = true } }
 
-// TTL uses a session with that TTL in place of Config.TTL. All locks of a client with
-// the same TTL share one session.
+// TTL uses a session with that TTL in place of Config.TTL. The locks of a client with
+// the same TTL share one session, as long as they belong to different runs.
 func TTL(d time.Duration) Option { return func(r *lockRequest) { r.ttl, r.hasTTL = d, true } }
 
 // Ref is one reference of LockAll. An empty Mode means exclusive, an empty Scope means
@@ -122,9 +124,11 @@ type lockRequest struct {
 
 	// ownSession is set by OwnSession. reserve says that the present attempt may reserve its session.
 	ownSession, reserve bool
-	isKey               bool
-	key                 string
-	refs                []Ref
+	// reenters says that the present attempt uses the session of a guard.
+	reenters bool
+	isKey    bool
+	key      string
+	refs     []Ref
 
 	run     string
 	mode    api.Mode  // for refs without one
@@ -146,7 +150,7 @@ type lockRequest struct {
 	wait        time.Duration
 	waitLimited bool
 	hasLimit    bool
-	// hasTTL says that the program has chosen ttl, for the client or for the call.
+	// hasTTL says that ttl is that of the TTL option.
 	hasTTL bool
 	// overdue is that of queueing.
 	overdue time.Time
@@ -155,7 +159,7 @@ type lockRequest struct {
 }
 
 func (c *Client) newRequest(opts []Option) *lockRequest {
-	r := &lockRequest{ttl: cmp.Or(c.config.TTL, DefaultTTL), hasTTL: c.config.TTL != 0}
+	r := &lockRequest{ttl: cmp.Or(c.config.TTL, DefaultTTL)}
 	for _, option := range opts {
 		if option != nil {
 			option(r)

@@ -25,7 +25,7 @@ func (s *session) requestReconcile() { chans.TrySend(s.reconcileDue, struct{}{})
 // reconcileLoop compares the holds with the lock table after each call of requestReconcile.
 func (s *session) reconcileLoop() {
 	for chans.Await(s.ctx, s.reconcileDue) {
-		for run, holds := range s.grantedHolds(anyName) {
+		for run, holds := range s.grantedHolds() {
 			if s.reconcileRun(s.ctx, run, holds) != nil {
 				s.requestReconcile()
 				if sleep(s.ctx, maxBackoff) != nil {
@@ -40,9 +40,6 @@ func (s *session) reconcileLoop() {
 // reconcileRun revokes those holds of a run that the lock table no longer has, and ends the guards
 // that need more than their hold has.
 func (s *session) reconcileRun(ctx context.Context, run string, holds []holdSnapshot) error {
-	if len(holds) == 0 {
-		return nil
-	}
 	state, err := s.c.RunGet(ctx, run, Most(math.MaxInt))
 	if err != nil {
 		return err
@@ -69,14 +66,14 @@ type holdSnapshot struct {
 // snapshot copies what is known about h. The caller must hold session.mu.
 func (h *hold) snapshot() holdSnapshot { return holdSnapshot{h, h.token, h.uncertain} }
 
-// grantedHolds returns, by run, the selected holds that the cluster has granted and that are not
+// grantedHolds returns, by run, the holds that the cluster has granted and that are not
 // being released.
-func (s *session) grantedHolds(selects func(holdName) bool) map[string][]holdSnapshot {
+func (s *session) grantedHolds() map[string][]holdSnapshot {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	granted := make(map[string][]holdSnapshot)
 	for n, h := range s.holds {
-		if h.token != 0 && !h.releasing && selects(n) {
+		if h.token != 0 && !h.releasing {
 			granted[n.run] = append(granted[n.run], h.snapshot())
 		}
 	}

@@ -16,17 +16,7 @@ func (s *session) release(ctx context.Context, holds []*hold) error {
 	if len(holds) == 0 {
 		return nil
 	}
-	own := s.withoutHeldElsewhere(ctx, holds)
-	s.awaitStopped(own)
-	uncertain := slices.DeleteFunc(slices.Clone(own), func(h *hold) bool { return !h.uncertain })
-	err := s.cancelOtherGuards(ctx, uncertain)
-	if err == nil && len(own) > 0 {
-		err = s.sendRelease(ctx, own, commonOutcome(own))
-	}
-	if errors.Is(err, ErrNotHeld) {
-		err = s.releaseRemaining(ctx, own, err)
-	}
-	s.reconcileOthers(ctx, uncertain) // they may have been granted a name just before the release
+	err := s.giveBack(ctx, holds)
 	s.mu.Lock()
 	for _, h := range holds {
 		if s.holds[h.name] == h {
@@ -43,9 +33,23 @@ func (s *session) release(ctx context.Context, holds []*hold) error {
 	return err
 }
 
+// giveBack sends the releases of holds, and changes nothing in s.holds.
+func (s *session) giveBack(ctx context.Context, holds []*hold) error {
+	own := s.withoutHeldElsewhere(ctx, holds)
+	if len(own) == 0 {
+		return nil
+	}
+	s.awaitStopped(own)
+	err := s.sendRelease(ctx, own, commonOutcome(own))
+	if errors.Is(err, ErrNotHeld) {
+		err = s.releaseRemaining(ctx, own, err)
+	}
+	return err
+}
+
 // withoutHeldElsewhere withdraws the abandoned requests for references that were not seen granted,
-// and leaves out those that this session does not hold then. The run may hold them in another
-// session, as after an upgrade that still waited. If the cluster does not tell, it returns all holds.
+// and leaves out those that this session does not hold then. The run may have a persistent or a kept
+// hold, which a release without a token would end. If the cluster does not tell, it returns all holds.
 func (s *session) withoutHeldElsewhere(ctx context.Context, holds []*hold) []*hold {
 	mayBeElsewhere := func(h *hold) bool { return h.token == 0 && !h.ownRun && !h.name.isKey }
 	if !slices.ContainsFunc(holds, mayBeElsewhere) {
@@ -56,7 +60,7 @@ func (s *session) withoutHeldElsewhere(ctx context.Context, holds []*hold) []*ho
 			return holds
 		}
 	}
-	ctx, stop := merge(ctx, s.ctx)
+	ctx, stop := s.bind(ctx)
 	defer stop()
 	state, err := s.c.RunGet(ctx, holds[0].name.run, Most(math.MaxInt))
 	if err != nil || state.Hidden {
@@ -158,27 +162,35 @@ func (s *session) undo(ctx context.Context, run, path string, body func(api.Once
 	return err
 }
 
-// beginClosing reports whether the release of holds can close the session, too: it belongs to one call, and
-// these are all that were granted to it.
+// beginClosing reports whether the release of holds can close the session, too: it is an own session without
+// another user, and these are all that were granted to it.
 func (s *session) beginClosing(holds []*hold) bool {
-	if s.key.call == nil {
+	if !s.isOwn() {
 		return false
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.closing.Store(len(holds) == len(s.holds) && holds[0].token != 0)
+	isLastUser := s.users[holds[0].name.run] <= 1
+	s.closing.Store(isLastUser && len(holds) == len(s.holds) && holds[0].token != 0)
 	return s.closing.Load()
 }
 
-// releaseInBackground releases holds whose acquire was given up.
+// releaseInBackground releases holds whose acquire was given up. The caller must hold s.mu.
 func (s *session) releaseInBackground(holds []*hold) {
 	if len(holds) == 0 {
 		return
 	}
+	run := holds[0].name.run
+	if s.isOwn() { // its close would overtake the outcome of a guard that was released meanwhile
+		s.users[run]++
+	}
 	s.c.background.Go(func() {
+		if s.isOwn() {
+			defer s.leave(run)
+		}
 		if err := s.release(context.Background(), holds); err != nil && s.ctx.Err() == nil {
 			s.c.config.Logger.Error("lockd: an abandoned lock may stay held until its session ends",
-				"name", holds[0].name.name, "run", holds[0].name.run, "session", s.id, "error", err)
+				"name", holds[0].name.name, "run", run, "session", s.id, "error", err)
 		}
 	})
 }

@@ -2,8 +2,6 @@ package client
 
 import (
 	"context"
-	"slices"
-	"time"
 
 	"lockd/api"
 )
@@ -13,7 +11,7 @@ import (
 // "LABEL~=WORD" matches one of the words of a value, which spaces or commas separate.
 // Guard.Refs and Guard.Labels say what was granted. If too few match, the call fails with ErrNoMatch.
 //
-// The call has a session of its own, so it takes the lock over from other guards of its run.
+// The call has a session of its own, as with OwnSession.
 func Where(conditions ...string) Option {
 	return func(r *lockRequest) { r.where = append(append([]string{}, r.where...), conditions...) }
 }
@@ -54,53 +52,4 @@ func (c *Client) ResourceList(ctx context.Context, ref string, where []string, o
 		all.Resources, all.Next = append(all.Resources, page.Resources...), page.Next
 		return len(all.Resources), all.Next
 	}, "ref", ref)
-}
-
-// acquireInSession gives a call a session of its own if it asks for one, or has Where. The client does not know which
-// names an abandoned selector may have got, and so could not release them in a shared session.
-func (c *Client) acquireInSession(ctx context.Context, r *lockRequest, wait time.Duration) (*Guard, error) {
-	key := sessionKey{ttl: c.sessionTTL(r)}
-	if r.where != nil || r.ownSession {
-		key.call = new(byte)
-	}
-	guard, err := c.acquireOnce(ctx, r, wait, key)
-	if err != nil && key.call != nil {
-		c.retire(key)
-	}
-	return guard, err
-}
-
-// sessionTTL returns the TTL of the session for r. Lock and Campaign have different defaults. A call that locks a name
-// of its run again stays with the default of that hold, because another session would take the hold from its guard.
-func (c *Client) sessionTTL(r *lockRequest) time.Duration {
-	if r.hasTTL || r.ownRun {
-		return r.ttl
-	}
-	for _, s := range c.openSessions() {
-		isDefault := s.key == sessionKey{ttl: DefaultTTL} || s.key == sessionKey{ttl: electionTTL}
-		s.mu.Lock()
-		isHeld := slices.ContainsFunc(r.holdNames(), func(n holdName) bool { return s.holds[n] != nil })
-		s.mu.Unlock()
-		if isDefault && isHeld {
-			return s.key.ttl
-		}
-	}
-	return r.ttl
-}
-
-// retire closes the session of one call in the background. Until that is done, Close closes it, too.
-func (c *Client) retire(key sessionKey) {
-	c.background.Go(func() {
-		for _, s := range c.openSessions() {
-			if s.key == key {
-				_ = s.close(c.ctx) // otherwise it expires
-				s.end(errIdle)
-			}
-		}
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		if c.ctx.Err() == nil {
-			delete(c.sessions, key)
-		}
-	})
 }

@@ -16,7 +16,8 @@ import (
 	"lockd/internal/patience"
 )
 
-// sessionKey says which calls share a session: all with one TTL, or one alone.
+// sessionKey says which calls share a session. A shared session serves the calls with one TTL. An own session serves
+// one call, and those that re-enter its guard.
 type sessionKey struct {
 	ttl  time.Duration
 	call *byte
@@ -76,7 +77,11 @@ type session struct {
 	stopping        map[*hold]*stoppingHold
 	// unreported contains the released guards whose success or failure the cluster has not confirmed yet.
 	unreported map[*guardState]struct{}
+	// users counts, by run, the calls and the guards whose release is not over. Those of one run are the same work.
+	users map[string]int
 }
+
+func (s *session) isOwn() bool { return s.key.call != nil }
 
 // session returns the open session with that key, or opens one. With reserve, the first acquire may have to do
 // that.
@@ -145,6 +150,7 @@ func (c *Client) openSession(ctx context.Context, ttl time.Duration, reserve boo
 		guards: make(map[*guardState]struct{}), holds: make(map[holdName]*hold),
 		pending: make(map[*pendingAcquire]struct{}), blocks: make(map[holdName]acquireBlock),
 		stopping: make(map[*hold]*stoppingHold), unreported: make(map[*guardState]struct{}),
+		users: make(map[string]int),
 	}
 	s.margin, s.pace = c.config.margin(s.ttl), min(s.ttl, maxPace)
 	parent := context.Background()
@@ -178,11 +184,8 @@ func (s *session) newKeepalive() *call {
 // command sends a command that the cluster applies exactly once, and waits until it is
 // decided. body returns the request with the given seq.
 func command[T any](ctx context.Context, s *session, path string, q queueing, body func(api.Once) any) (*T, error) {
-	if !isAfterClose(ctx) {
-		var stop func()
-		ctx, stop = merge(ctx, s.ctx)
-		defer stop()
-	}
+	ctx, stop := s.bind(ctx)
+	defer stop()
 	leave, err := s.window.enter(ctx)
 	if err != nil {
 		return nil, err
@@ -217,6 +220,14 @@ func command[T any](ctx context.Context, s *session, path string, q queueing, bo
 		return nil, err
 	}
 	return decode[T](response)
+}
+
+// bind returns a context that also ends with the session, unless it comes from afterClose.
+func (s *session) bind(ctx context.Context) (context.Context, func()) {
+	if isAfterClose(ctx) {
+		return ctx, func() {}
+	}
+	return merge(ctx, s.ctx)
 }
 
 // isTableRefusal reports whether err is a refusal by the lock table itself. A copy of
@@ -389,6 +400,10 @@ func (s *session) close(ctx context.Context) error {
 	if err := s.reportOutcomes(ctx); err != nil {
 		return err
 	}
+	return s.sendClose(ctx)
+}
+
+func (s *session) sendClose(ctx context.Context) error {
 	_, err := s.c.doAfterClose(ctx, &call{
 		Request: wire.Request{Method: http.MethodDelete, Path: sessionPath(s.id)}, repeatable: true,
 	})

@@ -61,12 +61,9 @@ func (s *session) letGo(lost *stoppingHold) {
 // awaitStopped waits until the client has let go of the names of those holds that it has never seen granted. Their
 // release has no token, so it would let go for a guard of the run that is still at work.
 func (s *session) awaitStopped(holds []*hold) {
-	var stopping []*stoppingHold
-	for _, other := range s.c.openSessions() {
-		other.mu.Lock()
-		stopping = append(stopping, other.stillStopping()...)
-		other.mu.Unlock()
-	}
+	s.mu.Lock()
+	stopping := s.stillStopping()
+	s.mu.Unlock()
 	for _, lost := range stopping {
 		if slices.ContainsFunc(holds, func(h *hold) bool { return h.token == 0 && h.name == lost.name }) {
 			select {

@@ -51,7 +51,7 @@ func (c *Client) UserSet(ctx context.Context, name string, allow ...string) (*ap
 
 // UserRemove removes a user. The user's sessions expire, and holds without a session stay.
 func (c *Client) UserRemove(ctx context.Context, name string) (*api.Done, error) {
-	return remove[api.Done](ctx, c, userPath(name))
+	return remove[api.Done](ctx, c, "", userPath(name))
 }
 
 // UserGet reads one user.

@@ -15,7 +15,8 @@ var errGoexit = WithFailureText(errors.New("runtime.Goexit"), "the goroutine exi
 // WithLock then releases the lock like Guard.Release.
 //
 // That context is done when ctx is, when the lock is lost and when the client is closed; work must then return soon.
-// Close leaves the lock held until it has. Wait limits the wait for the lock without limiting the work.
+// Close leaves the lock held until it has. Wait limits the wait for the lock without limiting the work. Like
+// Guard.Context, the context lets a call with WithRun re-enter the lock.
 //
 // WithLock returns the error of Lock, or else that of work joined with that of the release, such as ErrLost.
 // A panic continues after the release.
@@ -84,7 +85,7 @@ func runBlock(ctx context.Context, guard *Guard, work func(context.Context, *Gua
 			panic(panicked)
 		}
 	}()
-	working, stop := merge(ctx, guard.Context())
+	working, stop := merge(&guardContext{ctx, guard.state}, guard.Context())
 	defer stop()
 	cause = work(working, guard)
 	return cause

@@ -176,9 +176,9 @@ func TestALeaderCanLockItsNameAgainInItsRun(t *testing.T) {
 		defer w.close()
 		own := w.configured(0)
 		ctx, cancel := context.WithCancel(t.Context())
-		_ = own.Campaign(ctx, "a", func(_ context.Context, leader *client.Guard) error {
+		_ = own.Campaign(ctx, "a", func(ctx context.Context, leader *client.Guard) error {
 			defer cancel()
-			inner, err := own.Lock(ctx, "a", client.WithRun(leader.Run()))
+			inner, err := own.Lock(ctx, "a", client.WithRun(leader.Run()), client.Wait(time.Minute))
 			check(t, err)
 			check(t, errors.Join(inner.Release(ctx), leader.Err()))
 			return nil

@@ -62,6 +62,9 @@ type arguments struct {
 	key, run string
 	options  []client.Option
 	deadline time.Duration
+	token    uint64
+	// outer is the guard under which a Lock is called, or nil.
+	outer *client.Guard
 }
 
 func (w *world) parse(words []string) (a arguments) {
@@ -71,6 +74,14 @@ func (w *world) parse(words []string) (a arguments) {
 			a.key = value
 		case "run":
 			a.run, a.options = value, append(a.options, client.WithRun(value))
+		case "in":
+			w.mu.Lock()
+			a.outer = w.guards[value]
+			w.mu.Unlock()
+			a.options = append(a.options, client.WithRun(a.outer.Run()))
+		case "token":
+			_, err := fmt.Sscan(value, &a.token)
+			check(w.t, err)
 		case "wait":
 			a.options = append(a.options, client.Wait(w.duration(value)))
 		case "deadline":
@@ -111,10 +122,14 @@ func (w *world) start(label string, call func() (success string, err error)) {
 
 func (w *world) lock(clientName, label string, a arguments) {
 	c, _ := w.client(clientName)
-	ctx, cancel := context.WithCancel(w.t.Context())
+	parent := w.t.Context()
+	if a.outer != nil {
+		parent = context.WithoutCancel(a.outer.Context())
+	}
+	ctx, cancel := context.WithCancel(parent)
 	if a.deadline > 0 {
 		cancel()
-		ctx, cancel = context.WithTimeout(w.t.Context(), a.deadline)
+		ctx, cancel = context.WithTimeout(parent, a.deadline)
 	}
 	w.cancels[label] = cancel
 	w.start(label, func() (_ string, err error) {
@@ -169,7 +184,11 @@ func (w *world) callClient(name, method string, a arguments) {
 		case "LockAcquire":
 			_, err = c.LockAcquire(ctx, api.LockAcquire{Refs: a.refs, RunID: a.run, TTL: api.Duration(time.Hour)})
 		case "LockRelease":
-			_, err = c.LockRelease(ctx, api.LockRelease{Ref: a.refs[0].Ref, RunID: a.run, Success: true})
+			_, err = c.LockRelease(ctx, api.LockRelease{Ref: a.refs[0].Ref, RunID: a.run, Token: a.token, Success: true})
+		case "RunRelease":
+			_, err = c.RunRelease(ctx, a.run)
+		case "SessionOpen":
+			_, err = c.SessionOpen(ctx, api.SessionOpen{TTL: api.Duration(time.Hour)})
 		case "LockDowngrade":
 			_, err = c.LockDowngrade(ctx, api.LockDowngrade{Ref: a.refs[0].Ref, RunID: a.run})
 		case "LockBreak":
@@ -253,7 +272,7 @@ func errorWord(err error) string {
 		word string
 	}{
 		{client.ErrTaken, "taken"}, {client.ErrOccupied, "occupied"}, {client.ErrUnavailable, "unavailable"},
-		{client.ErrClosed, "closed"}, {context.Canceled, "cancelled"},
+		{client.ErrClosed, "closed"}, {client.ErrNotHeld, "not held"}, {context.Canceled, "cancelled"},
 	} {
 		if !errors.Is(err, known.err) {
 			continue

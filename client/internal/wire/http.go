@@ -138,6 +138,9 @@ func (t *Transport) openHTTP(ctx context.Context, node string, r *Request) (*Res
 	if len(r.Body) > 0 {
 		request.Header.Set("Content-Type", api.ContentJSON)
 	}
+	if r.ClientID != "" {
+		request.Header.Set(api.HeaderClientID, r.ClientID)
+	}
 	if r.LastEventID != "" {
 		request.Header.Set("Last-Event-ID", r.LastEventID)
 	}
@@ -159,7 +162,7 @@ func (t *Transport) openHTTP(ctx context.Context, node string, r *Request) (*Res
 
 // header returns what every request says about the client.
 func (t *Transport) header(token string) http.Header {
-	h := http.Header{"User-Agent": {t.config.UserAgent}, api.HeaderClientID: {t.config.ClientID}}
+	h := http.Header{"User-Agent": {t.config.UserAgent}}
 	if token != "" {
 		h.Set("Authorization", "Bearer "+token)
 	}

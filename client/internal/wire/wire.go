@@ -97,8 +97,6 @@ type Config struct {
 	// UserAgent names the program. A node shows it as the holder of a lock without
 	// a session.
 	UserAgent string
-	// ClientID is the value of api.HeaderClientID.
-	ClientID string
 	// Token returns the bearer token; "" means none.
 	Token func() (string, error)
 	// BeforeHTTP is called before each request that may need a new connection. It may call SetTLS, and may be nil.
@@ -128,6 +126,9 @@ type Request struct {
 	// Body is JSON, or empty.
 	Body        []byte
 	LastEventID string
+	// ClientID is the value of api.HeaderClientID, or empty. A request with one goes by HTTP, because the header of a
+	// stream would apply to all its requests.
+	ClientID string
 	// Poll is how long the node may hold back its answer to a waiting acquire.
 	Poll time.Duration
 	// Silence is set for commands, which wait for disks. Do gives up a command when the node has
@@ -219,7 +220,7 @@ func (t *Transport) Do(ctx context.Context, node string, r *Request) (*Response,
 		}
 	}
 	var s *stream
-	if fitsStream(r.Path) {
+	if fitsStream(r.Path) && r.ClientID == "" {
 		s = t.stream(ctx, node, 0)
 	}
 	if r.Silence > 0 {
