@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"net/http"
@@ -138,8 +137,7 @@ func (f *fake) acquire(r *request) fakeAnswer {
 		return refusalOf(api.CodeOccupied)
 	}
 	var grants []api.LockGrant
-	on := cmp.Or(f.elsewhere, r.body.Session)
-	f.elsewhere = ""
+	on := r.body.Session
 	for _, n := range names {
 		if h, ok := f.held[n]; !ok || h.session != on {
 			f.token++

@@ -47,8 +47,8 @@ func TestLocksSurviveACrashOfTheLeader(t *testing.T) {
 	if err := held.Err(); err != nil {
 		t.Errorf("the lock that was held during the crash: %v", err)
 	}
-	if x := must[*api.Checked](t)(worker.Check(ctx, api.Check{Ref: "held", Token: held.Token()})); !x.Valid {
-		t.Error("the cluster has given the held lock away")
+	if _, err := worker.Check(ctx, api.Check{Ref: "held", Token: held.Token()}); err != nil {
+		t.Errorf("the cluster has given the held lock away: %v", err)
 	}
 	if l := must[*api.LockState](t)(worker.LockGet(ctx, "turn")); len(l.Holders)+len(l.Waiters) != 0 {
 		t.Errorf("left behind: %+v", l)

@@ -350,9 +350,7 @@ func TestEachMethodMakesItsCallOfTheAPI(t *testing.T) {
 	}
 	l := must[*api.LockAcquired](t)(c.LockAcquire(ctx, api.LockAcquire{Ref: "api/a", RunID: "api/run", Session: s.ID}))
 	must[*api.LockAcquired](t)(c.LockDowngrade(ctx, api.LockDowngrade{Ref: "api/a", RunID: "api/run", Mode: api.Shared}))
-	if x := must[*api.Checked](t)(c.Check(ctx, api.Check{Ref: "api/a", Token: l.Locks[0].Token})); !x.Valid {
-		t.Errorf("check %+v", x)
-	}
+	must[*api.Checked](t)(c.Check(ctx, api.Check{Ref: "api/a", Token: l.Locks[0].Token}))
 	if x := must[*api.LockList](t)(c.LockList(ctx, client.Page{Prefix: "api/"})); len(x.Locks) != 1 {
 		t.Errorf("locks %+v", x)
 	}

@@ -63,11 +63,12 @@ func (d *delay) serve(w http.ResponseWriter, r *http.Request, next http.Handler)
 }
 
 // lockLater takes the lock in the background. The function that it returns waits for the guard.
-func lockLater(t *testing.T, c *client.Client, name string, opts ...client.Option) func() *client.Guard {
+func lockLater(
+	t *testing.T, ctx context.Context, c *client.Client, name string, opts ...client.Option,
+) func() *client.Guard {
 	var g *client.Guard
 	var err error
 	var locking sync.WaitGroup
-	ctx := within(t)
 	locking.Go(func() { g, err = c.Lock(ctx, name, append(opts, client.WithRun(name))...) })
 	return func() *client.Guard {
 		locking.Wait()
@@ -76,9 +77,8 @@ func lockLater(t *testing.T, c *client.Client, name string, opts ...client.Optio
 }
 
 // abandonUpgrade cancels a Lock of name, by the run of that name, once it waits.
-func abandonUpgrade(t *testing.T, c *client.Client, name string) {
+func abandonUpgrade(t *testing.T, ctx context.Context, c *client.Client, name string) {
 	t.Helper()
-	ctx := within(t)
 	brief, cancel := context.WithCancel(ctx)
 	defer cancel()
 	gaveUp := make(chan error, 1)
@@ -92,82 +92,63 @@ func abandonUpgrade(t *testing.T, c *client.Client, name string) {
 }
 
 func TestALockThatOverlapsADowngradeIsExclusive(t *testing.T) {
-	for name, downgrade := range map[string]func(*client.Client, *client.Guard) error{
-		"Downgrade": func(_ *client.Client, g *client.Guard) error { return g.Downgrade(within(t), api.Shared, "") },
-		"LockDowngrade": func(c *client.Client, g *client.Guard) error {
-			return errorOf(c.LockDowngrade(within(t), api.LockDowngrade{Ref: g.Run(), RunID: g.Run()}))
-		},
-	} {
-		for _, lockIsFirst := range []bool{true, false} {
-			c, delayNext := delayed(t)
-			first := lockLater(t, c, name)()
-			var second func() *client.Guard
-			downgraded := make(chan error, 1)
-			if lockIsFirst {
-				grant := delayNext("/v1/locks/acquire", true)
-				second = lockLater(t, c, name)
-				<-grant.reached
-				downgraded <- downgrade(c, first)
-				grant.resume()
-			} else {
-				request := delayNext("/v1/locks/downgrade", false)
-				go func() { downgraded <- downgrade(c, first) }()
-				<-request.reached
-				second = lockLater(t, c, name)
-				for range 10 { // time for the acquire to overtake
-					release(t, must[*client.Guard](t)(c.Lock(within(t), name+"-other")))
-				}
-				request.resume()
+	const name = "overlapping"
+	for _, lockIsFirst := range []bool{true, false} {
+		c, delayNext := delayed(t)
+		first := lockLater(t, within(t), c, name)()
+		var second func() *client.Guard
+		downgraded := make(chan error, 1)
+		if lockIsFirst {
+			grant := delayNext("/v1/locks/acquire", true)
+			second = lockLater(t, under(t, first), c, name)
+			<-grant.reached
+			downgraded <- first.Downgrade(within(t), api.Shared, "")
+			grant.resume()
+		} else {
+			request := delayNext("/v1/locks/downgrade", false)
+			go func() { downgraded <- first.Downgrade(within(t), api.Shared, "") }()
+			<-request.reached
+			second = lockLater(t, under(t, first), c, name)
+			for range 10 { // time for the acquire to overtake
+				release(t, must[*client.Guard](t)(c.Lock(within(t), name+"-other")))
 			}
-			if err := <-downgraded; err != nil {
-				t.Fatal(err)
-			}
-			g := second()
-			mode := must[*api.LockState](t)(c.LockGet(within(t), name)).Holders[0].Mode
-			if g.Err() != nil || mode != api.Exclusive {
-				t.Errorf("%s, lock first %t: the hold is %s, and the guard says %v", name, lockIsFirst, mode, g.Err())
-			}
-			_, _ = first.Release(within(t)), g.Release(within(t))
+			request.resume()
 		}
+		if err := <-downgraded; err != nil {
+			t.Fatal(err)
+		}
+		g := second()
+		mode := must[*api.LockState](t)(c.LockGet(within(t), name)).Holders[0].Mode
+		if g.Err() != nil || mode != api.Exclusive {
+			t.Errorf("lock first %t: the hold is %s, and the guard says %v", lockIsFirst, mode, g.Err())
+		}
+		_, _ = first.Release(within(t)), g.Release(within(t))
 	}
 }
 
 func TestAnAuditEndsTheGuardsThatNeedMoreThanTheHoldHas(t *testing.T) {
 	ctx, c, run := within(t), unwarned(t), client.WithRun("weaker")
 	node := must[*client.Guard](t)(c.Lock(ctx, "weaker", run))
-	tree := must[*client.Guard](t)(c.Lock(ctx, "weaker", run, client.Tree()))
+	tree := must[*client.Guard](t)(c.Lock(under(t, node), "weaker", run, client.Tree()))
 	downgrade := api.LockDowngrade{Ref: "weaker", RunID: "weaker", Scope: api.Node}
 	elsewhere(t, http.MethodPost, "/v1/locks/downgrade", downgrade)
-	must[*api.LockAcquired](t)(c.LockAcquire(ctx, api.LockAcquire{Ref: "weaker", Persistent: true, RunID: "weaker"}))
-	if err := tree.Release(ctx); !errors.Is(err, client.ErrTaken) {
+	downgrade.Token = tree.Token() + 1 // the call is refused, and only makes the client read
+	_, _ = c.LockDowngrade(ctx, downgrade)
+	if err := errors.Join(ended(t, tree), tree.Release(ctx)); !errors.Is(err, client.ErrTaken) {
 		t.Errorf("the guard of the tree says %v", err)
 	}
 	release(t, node)
 }
 
-func TestALockThatIsOvertakenBeforeItsAnswerAsksAgain(t *testing.T) {
-	c, delayNext := delayed(t)
-	grant := delayNext("/v1/locks/acquire", true)
-	slow := lockLater(t, c, "overtaken")
-	<-grant.reached
-	fast := lockLater(t, c, "overtaken", client.TTL(2*client.DefaultTTL))()
-	grant.resume()
-	g := slow()
-	if err := fast.Release(within(t)); !errors.Is(err, client.ErrTaken) {
-		t.Errorf("the earlier guard says %v", err)
-	}
-	release(t, g)
-}
-
 func TestACancelledUpgradeLeavesTheQueueAfterAnotherCallOfItsRun(t *testing.T) {
 	c, delayNext := delayed(t)
 	ctx := within(t)
-	first := lockLater(t, c, "beside", client.Shared())()
+	first := lockLater(t, ctx, c, "beside", client.Shared())()
 	reader := must[*client.Guard](t)(c.RLock(ctx, "beside"))
 	grant := delayNext("/v1/locks/acquire", true)
-	second := lockLater(t, c, "beside", client.Shared())
+	second := lockLater(t, under(t, first), c, "beside", client.Shared())
 	<-grant.reached
-	abandonUpgrade(t, c, "beside")
+	abandonUpgrade(t, under(t, first), c, "beside")
 	grant.resume()
 	release(t, second())
 	release(t, must[*client.Guard](t)(c.RLock(ctx, "beside"))) // it waits while the upgrade does

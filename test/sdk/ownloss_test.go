@@ -16,36 +16,43 @@ func unwarned(t *testing.T) *client.Client {
 	return c
 }
 
+// under returns a context that re-enters the lock of g, and ends like that of within.
+func under(t *testing.T, g *client.Guard) context.Context {
+	deadline, _ := within(t).Deadline()
+	ctx, cancel := context.WithDeadline(context.WithoutCancel(g.Context()), deadline)
+	t.Cleanup(cancel)
+	return ctx
+}
+
 func errorOf[T any](_ T, err error) error { return err }
 
 func TestALossThatTheClientCausesIsKnownAtOnce(t *testing.T) {
 	ctx, c := within(t), unwarned(t)
-	for name, take := range map[string]func(name string, token uint64) error{
-		"another TTL": func(n string, _ uint64) error {
-			return errorOf(c.RLock(ctx, n, client.WithRun(n), client.TTL(time.Minute)))
+	sessionOf := func(ref string) string { return must[*api.LockState](t)(c.LockGet(ctx, ref)).Holders[0].Session }
+	for name, take := range map[string]func(name string, g *client.Guard) error{
+		"a downgrade by another guard": func(n string, g *client.Guard) error {
+			return must[*client.Guard](t)(c.Lock(under(t, g), n, client.WithRun(n))).Downgrade(ctx, api.Shared, "")
 		},
-		"a downgrade by another guard": func(n string, _ uint64) error {
-			return must[*client.Guard](t)(c.Lock(ctx, n, client.WithRun(n))).Downgrade(ctx, api.Shared, "")
+		"RunReleaseIn": func(n string, _ *client.Guard) error { return errorOf(c.RunReleaseIn(ctx, n, sessionOf(n))) },
+		"LockRelease with the token": func(n string, g *client.Guard) error {
+			gives := []api.LockGive{{Ref: "/" + n, Token: g.Token()}}
+			return errorOf(c.LockRelease(ctx, api.LockRelease{Refs: gives, RunID: n}))
 		},
-		"RunRelease": func(n string, _ uint64) error { return errorOf(c.RunRelease(ctx, n)) },
-		"LockRelease": func(n string, _ uint64) error {
-			return errorOf(c.LockRelease(ctx, api.LockRelease{Refs: []api.LockGive{{Ref: "/" + n}}, RunID: n}))
+		"LockRelease with the session": func(n string, _ *client.Guard) error {
+			return errorOf(c.LockRelease(ctx, api.LockRelease{Ref: n, RunID: n, Session: sessionOf(n)}))
 		},
-		"LockDowngrade": func(n string, _ uint64) error {
+		"LockDowngrade": func(n string, _ *client.Guard) error {
 			return errorOf(c.LockDowngrade(ctx, api.LockDowngrade{Ref: n, RunID: n}))
 		},
-		"LockAcquire": func(n string, _ uint64) error {
-			return errorOf(c.LockAcquire(ctx, api.LockAcquire{Ref: n, RunID: n, TTL: api.Duration(time.Second)}))
+		"LockBreak": func(n string, g *client.Guard) error {
+			return errorOf(c.LockBreak(ctx, api.LockBreak{Ref: n, Token: g.Token(), Reason: "a test"}))
 		},
-		"LockBreak": func(n string, token uint64) error {
-			return errorOf(c.LockBreak(ctx, api.LockBreak{Ref: n, Token: token, Reason: "a test"}))
-		},
-		"SessionClose": func(n string, _ uint64) error {
-			return errorOf(c.SessionClose(ctx, must[*api.LockState](t)(c.LockGet(ctx, n)).Holders[0].Session))
+		"SessionClose": func(n string, _ *client.Guard) error {
+			return errorOf(c.SessionClose(ctx, sessionOf(n)))
 		},
 	} {
 		g := must[*client.Guard](t)(c.Lock(ctx, name, client.WithRun(name)))
-		if err := take(name, g.Token()); err != nil {
+		if err := take(name, g); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 		if cause := context.Cause(g.Context()); !errors.Is(cause, client.ErrLost) {
@@ -62,16 +69,16 @@ func TestAGuardThatStillHoldsItsLockDoesNotEnd(t *testing.T) {
 	g := must[*client.Guard](t)(c.RLock(ctx, "spared", run))
 	check := func(after string) {
 		t.Helper()
-		valid := must[*api.Checked](t)(c.Check(ctx, api.Check{Ref: "spared", Token: g.Token()})).Valid
-		if g.Err() != nil || !valid {
-			t.Fatalf("after %s: %v, valid %t", after, g.Err(), valid)
+		_, err := c.Check(ctx, api.Check{Ref: "spared", Token: g.Token()})
+		if err := errors.Join(err, g.Err()); err != nil {
+			t.Fatalf("after %s: %v", after, err)
 		}
 	}
-	must[*client.Guard](t)(foreign.Lock(ctx, "spared", run))
-	must[*api.ReleasedCount](t)(foreign.RunRelease(ctx, "spared"))
+	token := must[*client.Guard](t)(foreign.Lock(under(t, g), "spared", run)).Token()
+	must[*api.LockReleased](t)(foreign.LockRelease(ctx, api.LockRelease{Ref: "spared", RunID: "spared", Token: token}))
 	check("the same run in another cluster")
 
-	upgrade := must[*client.Guard](t)(c.Lock(ctx, "spared", run))
+	upgrade := must[*client.Guard](t)(c.Lock(under(t, g), "spared", run))
 	if err := upgrade.Downgrade(ctx, api.Shared, ""); err != nil {
 		t.Fatal(err)
 	}
@@ -92,7 +99,7 @@ func TestAnUpgradeThatAnotherClientAbandonsKeepsTheSharedHold(t *testing.T) {
 	run := client.WithRun("abandoned")
 	g := must[*client.Guard](t)(c.RLock(ctx, "abandoned", run))
 	reader := must[*client.Guard](t)(other.RLock(ctx, "abandoned"))
-	abandonUpgrade(t, other, "abandoned")
+	abandonUpgrade(t, ctx, other, "abandoned")
 	// This call begins only when the client has cleaned up.
 	if _, err := other.TryLock(ctx, "abandoned", run); !errors.Is(err, client.ErrOccupied) {
 		t.Fatal(err)
@@ -117,7 +124,7 @@ func TestAWithdrawalEndsNoGuard(t *testing.T) {
 func TestALostGuardDoesNotKeepTheNextHoldOfItsRun(t *testing.T) {
 	ctx, c := within(t), unwarned(t)
 	lost := must[*client.Guard](t)(c.AcquireKey(ctx, "again", client.WithRun("again")))
-	must[*api.KeyReleased](t)(c.KeyRelease(ctx, api.KeyRelease{Key: "again", RunID: "again"}))
+	must[*api.KeyReleased](t)(c.KeyRelease(ctx, api.KeyRelease{Key: "again", RunID: "again", Token: lost.Token()}))
 	release(t, must[*client.Guard](t)(c.AcquireKey(ctx, "again", client.WithRun("again"))))
 	release(t, must[*client.Guard](t)(c.AcquireKey(ctx, "again", client.NoWait())))
 	if err := lost.Release(ctx); !errors.Is(err, client.ErrTaken) {

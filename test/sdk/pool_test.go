@@ -85,8 +85,8 @@ func TestEachReferenceWithALimitHasItsOwnSlots(t *testing.T) {
 func TestAGuardWithASlotEndsWhenItsRunGivesUpTheLimit(t *testing.T) {
 	ctx, c, run, guard := within(t), connect(t), client.WithRun(t.Name()), must[*client.Guard](t)
 	before := guard(c.Lock(ctx, t.Name(), run, client.Limit(2)))
-	upgrade := guard(c.Lock(ctx, t.Name(), run))
-	after := guard(c.Lock(ctx, t.Name(), run, client.Limit(2)))
+	upgrade := guard(c.Lock(under(t, before), t.Name(), run))
+	after := guard(c.Lock(under(t, before), t.Name(), run, client.Limit(2)))
 	if err := upgrade.Downgrade(ctx, api.Shared, ""); err != nil {
 		t.Fatal(err)
 	}
@@ -143,19 +143,16 @@ func TestGoroutinesNeverShareAReferenceOfAPool(t *testing.T) {
 func TestGuardsOfOneRunShareTheirPartOfAPoolAndLoseItTogether(t *testing.T) {
 	ctx, c, refs, guard := within(t), connect(t), poolOf(t, "abc"), must[*client.Guard](t)
 	options := []client.Option{client.Any(1), client.WithRun(t.Name())}
-	first, second := guard(c.LockAll(ctx, refs, options...)), guard(c.LockAll(ctx, refs, options...))
+	first := guard(c.LockAll(ctx, refs, options...))
+	second := guard(c.LockAll(under(t, first), refs, options...))
 	if !slices.Equal(first.Refs(), second.Refs()) {
 		t.Fatalf("%v and %v", first.Refs(), second.Refs())
 	}
 	release(t, first)
 	awaitUse(t, c, 1, 0)
-	moved := guard(c.LockAll(ctx, refs, append(options, client.TTL(2*client.DefaultTTL))...))
-	if err := second.Release(ctx); !errors.Is(err, client.ErrTaken) || !slices.Equal(moved.Refs(), second.Refs()) {
-		t.Errorf("%v has moved to %v: %v", second.Refs(), moved.Refs(), err)
-	}
 	elsewhere(t, http.MethodPost, "/v1/locks/break",
-		api.LockBreak{Ref: moved.Refs()[0], Token: moved.Token(), Reason: "x"})
-	if err := errors.Join(ended(t, moved), moved.Release(ctx)); !errors.Is(err, client.ErrTaken) {
+		api.LockBreak{Ref: second.Refs()[0], Token: second.Token(), Reason: "x"})
+	if err := errors.Join(ended(t, second), second.Release(ctx)); !errors.Is(err, client.ErrTaken) {
 		t.Error(err)
 	}
 }
@@ -177,7 +174,10 @@ func TestACancelledPoolLeavesNothingButWhatItsRunHeldBefore(t *testing.T) {
 			options, holders := []client.Option{client.Any(3)}, 0
 			if strings.HasSuffix(name, "run") {
 				options, holders = append(options, client.WithRun(t.Name())), 1
-				defer release(t, guard(c.Lock(ctx, refs[3].Ref, client.WithRun(t.Name()))))
+				outer := guard(c.Lock(ctx, refs[3].Ref, client.WithRun(t.Name())))
+				defer release(t, outer)
+				ctx, cancel = context.WithCancel(under(t, outer))
+				defer cancel()
 			}
 			isQueued := strings.HasPrefix(name, "queued")
 			if isQueued {

@@ -22,7 +22,7 @@ func TestARefusalSaysWhatIsInTheWay(t *testing.T) {
 	who := []client.Option{client.WithRun("job-9"), client.Reason("v42")}
 	held(c.Lock(ctx, "no/ref", who...))
 	held(c.Lock(ctx, "in/db", who...))
-	held(c.AcquireKey(ctx, "no/key", append(who, client.Limit(2))...))
+	key := held(c.AcquireKey(ctx, "no/key", append(who, client.Limit(2))...)).Context()
 	held(c.Lock(ctx, "no/tree", append(who, client.Tree())...))
 	release(t, held(c.Lock(ctx, "no/window", client.MinHold(time.Hour))))
 	broken := held(c.Lock(ctx, "no/delay"))
@@ -55,7 +55,7 @@ func TestARefusalSaysWhatIsInTheWay(t *testing.T) {
 		{errorOf(c.TryLock(ctx, "over/b")), "over/b has a queue above or below it"},
 		{errorOf(c.TryLock(ctx, "no/readers")), `\(and 9 more\); there may be more$`},
 		{errorOf(c.Lock(ctx, "no/ref", client.WithRun("writer"))), "already waiting for another lock"},
-		{errorOf(c.AcquireKey(ctx, "no/key", append(who, client.Limit(1))...)), "limit 2 and cannot lower it; release"},
+		{errorOf(c.AcquireKey(key, "no/key", append(who, client.Limit(1))...)), "limit 2 and cannot lower it; release"},
 	} {
 		if !errors.As(tc.err, new(*client.Error)) || !regexp.MustCompile(tc.want).MatchString(tc.err.Error()) {
 			t.Errorf("%v\nwant %s", tc.err, tc.want)
