@@ -25,8 +25,7 @@ import (
 //
 // The sessions that a Client opens with these calls are one client of the cluster (rule 32). A guard's session is
 // elsewhere for them. So a call takes a hold from a guard only if it names its token or its session, or is a downgrade.
-// The guard then ends before the call is sent, even if the cluster refuses the call. After a break, it has ended when
-// the call returns.
+// The guard learns of that a moment later, as of a break.
 
 // Page selects a part of a list: at most Limit names that start with Prefix and sort after
 // After. A Limit of zero leaves it to the server. If there are more, Next of the answer is the
@@ -220,7 +219,7 @@ func (c *Client) KeyAcquire(ctx context.Context, r api.KeyAcquire) (*api.KeyAcqu
 
 // KeyRelease releases a key. Set r.Success to record a success (rule 29).
 func (c *Client) KeyRelease(ctx context.Context, r api.KeyRelease) (*api.KeyReleased, error) {
-	c.cancelGuardsOf(keyName(r.RunID, r.Key), r.Token, r.Session)
+	defer c.recheck(r.RunID)
 	id := c.idFor(r.Session, nil)
 	return postAs[api.KeyReleased](ctx, c, id, "/v1/keys/release", r, isOnce(r.Session, r.Once), 0)
 }
@@ -228,11 +227,7 @@ func (c *Client) KeyRelease(ctx context.Context, r api.KeyRelease) (*api.KeyRele
 // KeyBreak ends the hold of a key with the given token, for an operator. With r.Request in place of
 // the token, it takes that waiting request out of the queue.
 func (c *Client) KeyBreak(ctx context.Context, r api.KeyBreak) (*api.BrokenAnswer, error) {
-	broken, err := post[api.BrokenAnswer](ctx, c, "/v1/keys/break", r, isOnce(r.Session, r.Once), 0)
-	if err == nil {
-		c.cancelGuardsOf(keyName(broken.RunID, r.Key), r.Token, "")
-	}
-	return broken, err
+	return post[api.BrokenAnswer](ctx, c, "/v1/keys/break", r, isOnce(r.Session, r.Once), 0)
 }
 
 // KeyGet reads one key with its holders and waiting requests. If these are many, they come from
@@ -263,37 +258,20 @@ func (c *Client) LockAcquire(ctx context.Context, r api.LockAcquire) (*api.LockA
 
 // LockRelease releases references, all or none. Set r.Success to record a success (rule 29).
 func (c *Client) LockRelease(ctx context.Context, r api.LockRelease) (*api.LockReleased, error) {
-	if !r.Withdraw {
-		for _, give := range append([]api.LockGive{{Ref: r.Ref, Token: r.Token}}, r.Refs...) {
-			c.cancelGuardsOf(refName(r.RunID, give.Ref), give.Token, r.Session)
-		}
-	}
+	defer c.recheck(r.RunID)
 	id := c.idFor(r.Session, nil)
 	return postAs[api.LockReleased](ctx, c, id, "/v1/locks/release", r, isOnce(r.Session, r.Once), 0)
 }
 
 // LockDowngrade weakens a hold. Set r.Token, or it may weaken a hold that the run gets meanwhile.
 func (c *Client) LockDowngrade(ctx context.Context, r api.LockDowngrade) (*api.LockAcquired, error) {
-	name := refName(r.RunID, r.Ref)
-	c.visitHolds(name, func(s *session, h *hold) {
-		if r.Token == 0 || r.Token == h.token {
-			s.weaken(h, nil, r.Mode, r.Scope)
-		}
-	})
-	defer c.visitHolds(name, func(s *session, _ *hold) { // a Lock may have been granted meanwhile
-		s.noteDowngrade(name)
-		s.requestReconcile()
-	})
+	defer c.recheck(r.RunID)
 	return post[api.LockAcquired](ctx, c, "/v1/locks/downgrade", r, isOnce(r.Session, r.Once), 0)
 }
 
 // LockBreak is KeyBreak for a reference.
 func (c *Client) LockBreak(ctx context.Context, r api.LockBreak) (*api.BrokenAnswer, error) {
-	broken, err := post[api.BrokenAnswer](ctx, c, "/v1/locks/break", r, isOnce(r.Session, r.Once), 0)
-	if err == nil {
-		c.cancelGuardsOf(refName(broken.RunID, r.Ref), r.Token, "")
-	}
-	return broken, err
+	return post[api.BrokenAnswer](ctx, c, "/v1/locks/break", r, isOnce(r.Session, r.Once), 0)
 }
 
 // Promote puts a waiting request ahead of all ordinary ones, for an operator.
@@ -418,11 +396,6 @@ func (c *Client) RunReleaseIn(ctx context.Context, run, session string) (*api.Re
 	query := url.Values{"run_id": {run}}
 	if session != "" {
 		query.Set("session", session)
-	}
-	for _, s := range c.openSessions() {
-		if s.id == session {
-			s.cancelRun(run)
-		}
 	}
 	return remove[api.ReleasedCount](ctx, c, c.idFor(session, nil), "/v1/runs?"+query.Encode())
 }

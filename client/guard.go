@@ -368,10 +368,9 @@ func (g *Guard) Downgrade(ctx context.Context, mode api.Mode, scope api.Scope) e
 	s := g.state.s
 	for _, h := range g.state.holds {
 		s.mu.Lock()
-		s.weaken(h, g.state, mode, scope)
+		g.state.weaken(h, mode, scope)
 		known := h.snapshot()
-		s.noteDowngrade(h.name)
-		s.blockAcquires(h.name)
+		s.beginDowngrade(h.name)
 		s.mu.Unlock()
 		_, err := command[struct{}](ctx, s, "/v1/locks/downgrade", queueing{}, func(once api.Once) any {
 			return api.LockDowngrade{
@@ -392,10 +391,9 @@ func (g *Guard) Downgrade(ctx context.Context, mode api.Mode, scope api.Scope) e
 	return nil
 }
 
-// weaken prepares the downgrade of h: it ends the guards that need more, except g, which may be nil. The caller must
-// hold s.mu.
-func (s *session) weaken(h *hold, g *guardState, mode api.Mode, scope api.Scope) {
-	for other := range s.guards {
+// weaken prepares the downgrade of h: it ends the other guards that need more. The caller must hold session.mu.
+func (g *guardState) weaken(h *hold, mode api.Mode, scope api.Scope) {
+	for other := range g.s.guards {
 		i := slices.Index(other.holds, h)
 		if i < 0 {
 			continue

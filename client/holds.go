@@ -19,11 +19,6 @@ func (n holdName) is(held api.NamedHold) bool {
 	return held.Key+held.Ref == n.name && (held.Key != "") == n.isKey
 }
 
-// refName returns the name of a run's hold of ref, in any spelling.
-func refName(run, ref string) holdName { return holdName{run: run, name: canonicalRef(ref)} }
-
-func keyName(run, key string) holdName { return holdName{run: run, isKey: true, name: key} }
-
 // hold counts who uses a name in a run. The cluster does not count: a guard and its
 // re-entries share one hold, and one release ends it. So the last user of the
 // hold releases it. session.mu guards all fields.
@@ -53,8 +48,8 @@ type hold struct {
 // already, so code that cancels guards leaves a note here. session.mu guards the notes.
 type pendingAcquire struct {
 	names []holdName
-	// losses is session.losses when the acquire began.
-	losses uint64
+	// doubts is session.doubts when the acquire began.
+	doubts uint64
 	// downgraded lists the names that were downgraded meanwhile.
 	downgraded []holdName
 }
@@ -92,14 +87,15 @@ func (s *session) unblockAcquires(n holdName) {
 	close(b.done)
 }
 
-// noteDowngrade makes the pending acquires of n start again: the cluster may grant them first and then downgrade the
-// hold. The caller must hold s.mu.
-func (s *session) noteDowngrade(n holdName) {
+// beginDowngrade is like blockAcquires, and makes the pending acquires of n start again: the
+// cluster may grant them first and then downgrade the hold.
+func (s *session) beginDowngrade(n holdName) {
 	for a := range s.pending {
 		if slices.Contains(a.names, n) {
 			a.downgraded = append(a.downgraded, n)
 		}
 	}
+	s.blockAcquires(n)
 }
 
 // beginAcquire waits until none of the names is blocked, and then counts an acquire of them.
@@ -131,7 +127,7 @@ func (s *session) tryBeginAcquire(names []holdName) (a *pendingAcquire, unblocke
 		s.hold(n).acquires++
 	}
 	s.lastUsed = s.c.now()
-	a = &pendingAcquire{names: names, losses: s.losses}
+	a = &pendingAcquire{names: names, doubts: s.doubts}
 	s.pending[a] = struct{}{}
 	return a, nil
 }
@@ -196,43 +192,6 @@ func (s *session) cancelGuards(h *hold) {
 		if slices.Contains(g.holds, h) {
 			g.cancel(ErrTaken)
 		}
-	}
-}
-
-// cancelRun ends the guards of a run.
-func (s *session) cancelRun(run string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for g := range s.guards {
-		if g.run == run {
-			g.cancel(ErrTaken)
-		}
-	}
-}
-
-// cancelGuardsOf ends the guards whose hold a call of the HTTP API names by its token, or else by its session. The
-// cluster would report that later, and not at all to a session that the call names. The call may fail, so the guards'
-// Release still sends a release.
-func (c *Client) cancelGuardsOf(n holdName, token uint64, sessionID string) {
-	c.visitHolds(n, func(s *session, h *hold) {
-		isNamed := token == h.token
-		if token == 0 {
-			isNamed = sessionID == s.id
-		}
-		if isNamed {
-			s.cancelGuards(h)
-		}
-	})
-}
-
-// visitHolds calls visit, under session.mu, for each session that holds n or asks for it.
-func (c *Client) visitHolds(n holdName, visit func(*session, *hold)) {
-	for _, s := range c.openSessions() {
-		s.mu.Lock()
-		if h := s.holds[n]; h != nil {
-			visit(s, h)
-		}
-		s.mu.Unlock()
 	}
 }
 

@@ -201,7 +201,7 @@ func (s *session) awaitGrant(ctx context.Context, r *lockRequest, wait time.Dura
 	if err == nil && over == nil {
 		s.opening.Store(nil)
 		guard = s.newGuard(ctx, r, granted)
-		if s.losses != pending.losses {
+		if s.doubts != pending.doubts {
 			s.requestReconcile() // the last comparison did not know of these holds
 		}
 		if slices.ContainsFunc(guard.state.holds, pending.wasDowngraded) {

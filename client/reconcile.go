@@ -16,7 +16,21 @@ func (s *session) reportLosses(total uint64) {
 	defer s.mu.Unlock()
 	if total > s.losses {
 		s.losses = total
+		s.doubts++
 		s.requestReconcile()
+	}
+}
+
+// recheck follows a call of the HTTP API that may have taken a hold from a guard of run. The cluster reports neither a
+// downgrade nor a release that names the guard's session.
+func (c *Client) recheck(run string) {
+	for _, s := range c.openSessions() {
+		s.mu.Lock()
+		if s.users[run] > 0 {
+			s.doubts++
+			s.requestReconcile()
+		}
+		s.mu.Unlock()
 	}
 }
 

@@ -65,6 +65,8 @@ type session struct {
 	leaseEnd time.Duration
 	// losses is how many holds the cluster has taken from the session so far.
 	losses uint64
+	// doubts counts the reasons so far to compare the holds with the lock table.
+	doubts uint64
 	// These times are on the clock of the client. lastUsed is when an acquire last began or the last hold was
 	// released, and lastAwake when the process was last seen to run.
 	lastUsed, lastAwake time.Duration

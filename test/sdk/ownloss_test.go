@@ -26,8 +26,8 @@ func under(t *testing.T, g *client.Guard) context.Context {
 
 func errorOf[T any](_ T, err error) error { return err }
 
-func TestALossThatTheClientCausesIsKnownAtOnce(t *testing.T) {
-	ctx, c := within(t), unwarned(t)
+func TestAGuardLearnsOfALossThatItsClientCauses(t *testing.T) {
+	ctx, c := within(t), connect(t)
 	sessionOf := func(ref string) string { return must[*api.LockState](t)(c.LockGet(ctx, ref)).Holders[0].Session }
 	for name, take := range map[string]func(name string, g *client.Guard) error{
 		"a downgrade by another guard": func(n string, g *client.Guard) error {
@@ -55,7 +55,7 @@ func TestALossThatTheClientCausesIsKnownAtOnce(t *testing.T) {
 		if err := take(name, g); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
-		if cause := context.Cause(g.Context()); !errors.Is(cause, client.ErrLost) {
+		if cause := ended(t, g); !errors.Is(cause, client.ErrLost) {
 			t.Errorf("%s: the guard says %v", name, cause)
 		}
 	}

@@ -173,10 +173,6 @@ func (w *world) callGuard(label, method string) {
 func (w *world) callClient(name, method string, a arguments) {
 	c, _ := w.client(name)
 	ctx := w.t.Context()
-	var broken api.LockBreak
-	if method == "LockBreak" {
-		broken = w.breakRequest(a.refs[0].Ref)
-	}
 	w.start(method, func() (_ string, err error) {
 		switch method {
 		case "Close":
@@ -191,8 +187,6 @@ func (w *world) callClient(name, method string, a arguments) {
 			_, err = c.SessionOpen(ctx, api.SessionOpen{TTL: api.Duration(time.Hour)})
 		case "LockDowngrade":
 			_, err = c.LockDowngrade(ctx, api.LockDowngrade{Ref: a.refs[0].Ref, RunID: a.run})
-		case "LockBreak":
-			_, err = c.LockBreak(ctx, broken)
 		default:
 			err = errors.New("a client has no such step")
 		}
