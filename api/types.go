@@ -108,9 +108,6 @@ type Hold struct {
 	ToBeKept bool   `json:"to_be_kept,omitzero"`
 	// StoppingRunID is the run whose hold was broken, while the name waits for that run to let go (rule 33).
 	StoppingRunID string `json:"stopping_run_id,omitzero"`
-	// Freeze says that this is no hold. Only nodes of 0.9.0 send such an entry, in a Conflict or in
-	// LockState.CoveredBy. Skip it: the field Freezes beside it describes the freeze.
-	Freeze bool `json:"freeze,omitzero"`
 }
 
 // HoldersAndWaiters is one page of the holders and of the waiting requests of a name.
