@@ -218,7 +218,7 @@ func (w *world) mustKeepFailure(j *job, n nameIndex, how moveKind) bool {
 func (w *world) checkFailuresAreKept() {
 	for run := range maxSearchRuns {
 		for n := range nameCount {
-			if w.failed[run][n] && w.holdOf(run, n) == nil && !w.isStopping(run, n) {
+			if w.failed[run][n] && w.holdOf(run, n) == nil && !w.isToBeKept(run, n) {
 				w.report("kept: lifted without a success, a person or time")
 				w.failed[run][n] = false
 			}

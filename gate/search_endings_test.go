@@ -86,9 +86,9 @@ func (w *world) checkBrokenNames(starting *job, granted belief) {
 	}
 }
 
-// isStopping reports whether the table waits for a broken job of the run at n.
-func (w *world) isStopping(run runIndex, n nameIndex) bool {
-	return slices.ContainsFunc(w.holds(), func(h *gate.Hold) bool {
+// isToBeKept reports whether a failure of the run must be kept at n, when its broken job has stopped.
+func (w *world) isToBeKept(run runIndex, n nameIndex) bool {
+	return w.failed[run][n] && slices.ContainsFunc(w.holds(), func(h *gate.Hold) bool {
 		return h.Stopping != nil && h.Stopping.Run == run.id() && indexOfName(h.Name) == n
 	})
 }
@@ -154,7 +154,8 @@ func (w *world) noteEnd(run runIndex, b belief, how moveKind) {
 func (w *world) forgetDowngrades() {
 	for run := range maxSearchRuns {
 		for n := range w.damage {
-			if d := &w.damage[n]; d.downgraded.contains(run) && w.holdOf(run, nameIndex(n)) == nil {
+			d := &w.damage[n]
+			if d.downgraded.contains(run) && w.holdOf(run, nameIndex(n)) == nil && !w.isToBeKept(run, nameIndex(n)) {
 				d.downgraded &^= 1 << run
 			}
 		}

@@ -389,8 +389,9 @@ func (w *world) removeHold(m move) {
 		}
 		j.beliefs[m.name] = belief{}
 	}
-	w.noteEnd(m.run, beliefInHold(h), m.kind)
 	isBrokenJobKept := m.kind == moveBreak && !h.IsKept() && (h.KeepOnFailure > 0 || w.failed[m.run][m.name])
+	w.failed[m.run][m.name] = w.failed[m.run][m.name] || isBrokenJobKept
+	w.noteEnd(m.run, beliefInHold(h), m.kind)
 	if m.kind == moveBreak {
 		w.noteBreak(h, isBrokenJobKept)
 	}
