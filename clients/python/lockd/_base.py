@@ -55,6 +55,8 @@ class _BaseClient(Generic[L]):
              where: Sequence[str] | None = None, outer_run_id: str = "", until_success: bool = False) -> L:
         """Locks all references, such as "prod/db", or none. docs/CLIENTS.md describes the options.
 
+        run_id: makes several locks those of one run, so that the cluster can refuse a deadlock. A second call for
+            the same name waits for the first, as in another process.
         limit: how many runs may hold each reference. The lock's `slot` tells them apart.
         any: locks only that many of the references, whichever are free. The lock's `refs` says which.
         where: selects among the resources below the reference, by conditions such as ["os=android", "rack!=3"], or [].

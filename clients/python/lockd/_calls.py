@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import os
 import random
 import ssl
 from contextlib import suppress
@@ -12,7 +11,7 @@ from operator import itemgetter
 from typing import Any, Callable, Coroutine, NamedTuple, TypeVar, Union
 
 from ._choice import Choice
-from ._cluster import NODE_URL, REREAD, Cluster, now, without_lane
+from ._cluster import NODE_URL, Cluster, now, without_lane
 from ._dial import count_lanes, prefetch
 from ._errors import Refused, Unavailable
 from ._http import FAILURES, Connection, Pool, Response, close_idle, is_out_of_files
@@ -119,7 +118,6 @@ class Caller:
     def __init__(self, cluster: Cluster) -> None:
         self.cluster, self.pool, self.choice = cluster, Pool(cluster), Choice(cluster)
         self.stream: Stream | None = None
-        self._client_id = os.urandom(8).hex()  # makes its sessions one client (rule 32)
         self._slots, self._polls, self._pausing = Slots(MAX_REQUESTS), 0, 0
         self._stream_slots = Slots(MAX_STREAMED)
         self._retry_slots = Slots(MAX_RETRYING)
@@ -132,9 +130,6 @@ class Caller:
         self._silent_at = -1.0  # when a silent stream was last noticed
         self._has_warned = False
         self.is_in_outage = False  # a call has failed as unavailable, and no node has served since
-
-    def headers(self, max_age: float = REREAD) -> dict[str, str]:
-        return {**self.cluster.headers(max_age), "Lockd-Client-Id": self._client_id}
 
     def spawn(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
         task = worker.spawn(work)
@@ -183,7 +178,7 @@ class Caller:
             if isinstance(outcome, Moved):
                 continue
             is_denied = isinstance(outcome, Refused) and outcome.code == "unauthenticated"
-            if not is_denied or headers == self.headers(max_age=0):  # else the token was rotated
+            if not is_denied or headers == self.cluster.headers(max_age=0):  # else the token was rotated
                 failures[address] = outcome
                 self._note_failure(call, address, failures)
             if call.on_overloaded and is_overloaded(outcome) and call.limit.queued_at is None:
@@ -292,7 +287,7 @@ class Caller:
                 self._note_service(call, address, sent, response)
 
         call.limit.check()
-        headers = stream.headers if stream else self.headers()  # the latter may change the addresses
+        headers = stream.headers if stream else self.cluster.headers()  # the latter may change the addresses
         address, sent = stream.address if stream else self._pick(call), now()
         polls = not stream and bool(call.body and call.body.get("wait")) and self._polls < MAX_POLLS
         is_report_due = bool(on_queued and call.body and call.body["seq"] % REPORT_EVERY == 0)
@@ -494,7 +489,7 @@ class Caller:
         """Asks one node once. A failure does not count against the node."""
         call = Call("GET", path, Limit(), is_cleanup=True)
         with suppress(asyncio.TimeoutError, *FAILURES):
-            outcome = await wait_for(self._exchange(address, call, self.headers(), None), timeout)
+            outcome = await wait_for(self._exchange(address, call, self.cluster.headers(), None), timeout)
             return outcome if isinstance(outcome, Response) else None
         return None
 

@@ -1,8 +1,7 @@
 """What Client and AsyncClient have in common. All of it except the `warn_of` methods runs in the worker's thread.
 
-A claim never shares a hold. If a run asks for a name that it already has or wants in this client, the
-new claim gets a session of its own. The cluster then moves the hold there, with a new token, and the
-older claim is lost (rule 3).
+Claims share a session, but not those of one run that might clash. The cluster then keeps them apart as it does
+two processes (rule 32).
 """
 
 from __future__ import annotations
@@ -10,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import os
 import threading
+from collections import Counter
 from contextlib import suppress
 from typing import Any
 
@@ -18,12 +18,12 @@ from ._cluster import Cluster, now
 from ._errors import Error, Refused, Unavailable
 from ._fork import forgetters, inherited, notice_fork
 from ._http import close_idle
-from ._limits import ATTEMPT, Limit, Overdue, Retry, Slot, Slots
+from ._limits import Limit, Overdue, Retry, Slot, Slots
 from ._loop import sleep
 from ._options import MAX_WAIT, Request, Settings, duration
 from ._outcome import CANCELLED, UNCLAIMED
 from ._query import Holder, read_holders
-from ._session import CLIENT_CLOSED, DROP_CHECK, Claim, Session
+from ._session import ANY_TREE, CLIENT_CLOSED, DROP_CHECK, Claim, Session
 from ._watch import watch
 from ._worker import CRASHED, LINGER, TICK, calling_thread, settle, warn, worker
 
@@ -35,7 +35,6 @@ MAX_STARTING = 64  # acquires that are not yet queued, decided or refused as ove
 MAX_ACQUIRES = 900  # in one session; the cluster remembers 1024 gaps between the seqs that are done
 MAX_UNUSED_SESSIONS = 8  # of all clients together
 CLOSED = "the client is closed"
-TAKEN_HERE = "this client has asked for it again with the same run id"
 
 sessions: dict[Session, Core] = {}  # of all clients, until they are closed
 unused: dict[Session, float] = {}  # and since when, the oldest first
@@ -60,7 +59,7 @@ class Core:
         self._shared: list[Session] = []  # more than one only if very many requests wait
         self._sessions: set[Session] = set()
         self._claims: set[Claim] = set()
-        self._by_name: dict[tuple[str, str, str], set[Claim]] = {}  # by run, kind and name
+        self._keys: Counter[tuple[str, ...]] = Counter()  # of those claims
         self._calls: set[Limit] = set()  # of the acquires and queries in progress
         self._forced: list[Claim] = []  # released by a close or the exit, until `warn_of_unclaimed` has seen them
         self._watcher: asyncio.Task[None] | None = None
@@ -96,8 +95,6 @@ class Core:
                     return claim
                 except Error as error:
                     ending = self._end(claim)
-                    if claim.session and claim.session.is_gone and self._has_granted_rival(claim):
-                        await settle(ending)  # the run's other locks must know of a loss before the call returns
                     self._raise_if_final(claim, error, deadline)
                     late_attempts += now() >= deadline
                     if late_attempts > 2:
@@ -138,9 +135,6 @@ class Core:
         raise error
 
     async def _attempt(self, claim: Claim, deadline: float, reserve: bool) -> None:
-        # The clean-up of an earlier claim would undo this one.
-        while claim.request.run_id and (ending := self._rival_ending(claim)):
-            await self._caller.wait(ending, claim.limit)
         slot = self._starting.ask()
         try:
             if slot.turn:
@@ -151,9 +145,6 @@ class Core:
         finally:
             slot.leave()
         await self._accept(claim, session, answer)
-
-    def _rival_ending(self, claim: Claim) -> asyncio.Task[None] | None:
-        return next((rival.ending for rival in self._rivals(claim) if rival.ending), None)
 
     async def _ask(self, claim: Claim, session: Session, deadline: float, slot: Slot) -> dict[str, Any]:
         def on_queued() -> None:
@@ -181,68 +172,32 @@ class Core:
             session.acquires -= 1
 
     async def _accept(self, claim: Claim, session: Session, answer: dict[str, Any]) -> None:
-        if answer.get("session") != session.id:  # the run has repeated the request from another session
-            claim.call = None
-            raise Retry()
         grants, session.to_open = answer.get("locks", [answer]), None
-        self._note_grant(claim, grants)
+        kind = claim.request.kind
+        claim.tokens = {grant[kind]: grant["token"] for grant in grants}
+        for grant in grants:
+            claim.slots[grant[kind]], claim.labels[grant[kind]] = grant.get("slot", 0), grant.get("labels", {})
         for grant in reversed(grants):  # the first counts
             claim.previous = grant.get("previous", claim.previous)
             claim.previous_failure = grant.get("previous_failure", claim.previous_failure)
         if claim.is_in_doubt:
             await session.audit([claim], Limit(RELEASE_WAIT, RELEASE_WAIT))
-        await self._displace_rivals(claim)
         claim.limit.check()
         if claim.why_not_held():  # the response may have waited while this process was paused
             raise Retry()
         self._caller.pool.keep_reserve(True)
 
-    def _note_grant(self, claim: Claim, grants: list[dict[str, Any]]) -> None:
-        """Records the holds of a claim. The other references of a pool no longer make it anyone's rival."""
-        kind = claim.request.kind
-        claim.tokens = {grant[kind]: grant["token"] for grant in grants}
-        for grant in grants:
-            claim.slots[grant[kind]], claim.labels[grant[kind]] = grant.get("slot", 0), grant.get("labels", {})
-        if "any" in claim.request.fields:
-            self._drop_names(claim)
-            claim.keys = [(claim.run_id, kind, name) for name in claim.tokens]
-            self._add_names(claim)
-
-    def _add_names(self, claim: Claim) -> None:
-        for key in claim.keys:
-            self._by_name.setdefault(key, set()).add(claim)
-
-    def _drop_names(self, claim: Claim) -> None:
-        for key in claim.keys:
-            self._by_name[key].discard(claim)
-            if not self._by_name[key]:
-                del self._by_name[key]
-        claim.keys = []
-
-    def _rivals(self, claim: Claim) -> list[Claim]:
-        """Returns the other claims of this client with the same run id and a name in common."""
-        return list({rival for key in claim.keys for rival in self._by_name.get(key, ()) if rival is not claim})
-
-    def _has_granted_rival(self, claim: Claim) -> bool:
-        return any(rival.tokens for rival in self._rivals(claim))
-
-    async def _displace_rivals(self, claim: Claim) -> None:
-        """Marks the claims of this client as lost whose holds `claim` has taken over, or still may."""
-        is_settled = not claim.tokens and claim.session and claim.session.is_gone  # no copy can be granted any more
-        for rival in self._rivals(claim):
-            if not rival.tokens:
-                rival.is_in_doubt = True
-            elif rival.session and is_settled:
-                await rival.session.audit([rival], Limit(ATTEMPT, ATTEMPT))
-            elif not claim.tokens or max(rival.tokens.values()) < max(claim.tokens.values()):
-                rival.lose(TAKEN_HERE)
-            else:
-                claim.lose(TAKEN_HERE)
+    def _may_clash(self, claim: Claim) -> bool:
+        """Reports whether another claim of the same run might want a name that `claim` covers."""
+        if not claim.request.run_id:
+            return False
+        has_tree = claim.request.is_tree or (claim.run_id, ANY_TREE) in self._keys
+        return has_tree or any(key in self._keys for key in claim.keys)
 
     def _join_session(self, claim: Claim, reserve: bool) -> Session:
         self._shared = [session for session in self._shared if not session.why_over()]
         # Only the end of its session undoes an abandoned selector, whose names are unknown.
-        is_alone = bool(claim.request.run_id and self._rivals(claim)) or "where" in claim.request.fields
+        is_alone = self._may_clash(claim) or "where" in claim.request.fields
         usable = [session for session in self._shared if session.acquires < MAX_ACQUIRES and not is_alone]
         reserve = reserve and not any(other.acquires for other in self._sessions)  # many reservations would collide
         session = claim.session = usable[0] if usable else Session(self._caller, self.settings, reserve)
@@ -253,7 +208,8 @@ class Core:
         self._sessions.add(session)
         session.claims.add(claim)
         self._claims.add(claim)
-        self._add_names(claim)
+        for key in claim.keys:
+            self._keys[key] += 1
         if not self._watcher or self._watcher.done():
             self._watcher = self._caller.spawn(watch(self._caller, self._busy_sessions))
         return session
@@ -288,10 +244,6 @@ class Core:
         if session.acquires and not claim.tokens:
             await sleep(0)  # an aborted acquire finishes its seq first
         try:
-            if claim.call and not claim.tokens and self._has_granted_rival(claim):
-                await self._spare_rivals(claim, session)
-            if claim.call and not claim.tokens:
-                await self._displace_rivals(claim)
             if claim.call and not claim.tokens and all(c.is_released and not c.tokens for c in session.claims):
                 self._close_session(session)  # cheaper than one withdrawal for each
             if session.closing:
@@ -321,22 +273,13 @@ class Core:
         if session in unused:
             self._close_session(session)
 
-    async def _spare_rivals(self, claim: Claim, session: Session) -> None:
-        """Finds out what an abandoned acquire has taken over, so that the other locks of its run stay valid."""
-        try:
-            holds = await session.recall(claim, Limit(RELEASE_WAIT, RELEASE_WAIT))
-        except Error:
-            return  # the outcome stays unknown
-        if holds:
-            self._note_grant(claim, holds)
-            await self._displace_rivals(claim)
-        else:
-            claim.call = None
-
     def _forget(self, claim: Claim, session: Session) -> None:
         session.claims.discard(claim)
         self._claims.discard(claim)
-        self._drop_names(claim)
+        for key in claim.keys:
+            self._keys[key] -= 1
+            if not self._keys[key]:
+                del self._keys[key]
         if not self._claims:
             self._caller.pool.keep_reserve(False)
 

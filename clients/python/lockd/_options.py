@@ -47,6 +47,10 @@ class Request(NamedTuple):
     def path(self) -> str:
         return "/v1/keys" if self.kind == "key" else "/v1/locks"
 
+    @property
+    def is_tree(self) -> bool:
+        return "scope" in self.fields.get("refs", [self.fields])[0]
+
 
 def refuse(option: str, rule: str, value: object, kind: type[Invalid] = Invalid) -> NoReturn:
     raise kind({"code": "invalid_request", "status": 400, "detail": f"{option} must be {rule}, not {value!r:.80}"})

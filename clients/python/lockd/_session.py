@@ -25,7 +25,8 @@ from ._worker import CLOCK_TICK, settle, warn, worker
 MAX_PACE = 15.0  # a longer TTL lengthens the lease, and makes nothing else slower
 DROP_CHECK = 1.0  # how often a quiet process looks for locks that were garbage collected
 NO_TOKEN = 2**53 - 1  # a release that names it releases nothing
-TAKEN = "it was broken or taken over, or its session has ended"
+ANY_TREE = "tree"  # with a run id, the key of each claim for a tree
+TAKEN = "it was broken or released elsewhere, or its session has ended"
 CLIENT_CLOSED = "its client was closed"
 
 
@@ -56,7 +57,9 @@ class Claim:
     def __init__(self, request: Request, limit: Limit, thread: threading.Thread) -> None:
         self.request, self.limit, self.thread = request, limit, thread
         self.run_id = request.run_id or f"python-{os.urandom(10).hex()}"
-        self.keys = [(self.run_id, request.kind, name) for name in request.names]
+        self.keys: list[tuple[str, ...]] = [(self.run_id, request.kind, name) for name in request.names]
+        if request.is_tree:
+            self.keys.append((self.run_id, ANY_TREE))
         self.tokens: dict[str, int] = {}
         self.slots: dict[str, int] = {}
         self.labels: dict[str, dict[str, str]] = {}
@@ -110,9 +113,8 @@ class Claim:
         is_dropped = not self.owner or not self.owner()
         return self.is_entered and not self.is_released and not is_dropped
 
-    def abandoned_seq(self) -> int:
-        """Returns the seq of the acquire if its outcome is unknown, or else 0."""
-        return int(self.call.body["seq"]) if self.call and self.call.body and not self.tokens else 0
+    def acquire_seq(self) -> int:
+        return int(self.call.body["seq"]) if self.call and self.call.body else 0
 
     def loss(self) -> LockLost:
         return LockLost(f"{', '.join(self.tokens) or 'the place in the queue'} is lost: {self.why_not_held()}")
@@ -147,7 +149,6 @@ class Session:
         self._lease_end = math.inf  # until it is open
         self._losses = 0
         self._unaudited: set[Claim] = set()
-        self._recalls: set[Limit] = set()
         self._tasks: list[asyncio.Task[None]] = []
         self._auditor: asyncio.Task[None] | None = None
         self._open_limit = Limit()  # the calls that need the session have limits of their own
@@ -175,8 +176,6 @@ class Session:
         self._why_over = self.why_over() or why
         for claim in self.claims:
             claim.lose(self._why_over)
-        for limit in self._recalls:  # the rivals must count as lost before the session frees their names
-            limit.abort(Retry())
         for task in self._tasks:
             task.cancel()
 
@@ -340,41 +339,15 @@ class Session:
         for give in claim.tokens.items() if len(claim.tokens) > 1 else ():  # a release is all or nothing
             await self._give_back(claim, [give])
 
-    async def recall(self, claim: Claim, limit: Limit) -> list[dict[str, Any]]:
-        """Ends an acquire whose outcome is unknown, and returns the holds that it has got. It releases nothing.
-
-        It raises Error if the outcome stays unknown, as it does for a request that waits for a key.
-        """
-        kind, names = claim.request.kind, claim.request.names
-        if self.why_over():
-            raise Retry()
-        self._recalls.add(limit)
+    async def _leave_queue(self, claim: Claim, name: str) -> None:
+        """Withdraws the claim's request for a reference, and makes the cluster refuse late copies. Holds stay."""
+        body = {claim.request.kind: name, "run_id": claim.run_id, "withdraw": True}
         try:
-            await self._release_nothing(claim, {"token": NO_TOKEN}, limit)  # no late copy can outdate the read now
-            run = await self._read_run(claim.run_id, limit)
-            if self._is_waiting(claim, run):
-                await self._release_nothing(claim, {"withdraw": True}, limit)
-                run = await self._read_run(claim.run_id, limit)
-        finally:
-            self._recalls.discard(limit)
-        return [hold for hold in run["holds"] if hold.get(kind) in names and hold.get("session") == self.id]
-
-    async def _release_nothing(self, claim: Claim, fields: dict[str, Any], limit: Limit) -> None:
-        """Sends a release that ends no hold. It makes the cluster refuse late copies of the claim's acquire."""
-        body = {claim.request.kind: claim.request.names[0], "run_id": claim.run_id, **fields}
-        try:
-            await self.command(Call("POST", claim.request.path + "/release", limit, body, is_cleanup=True,
-                                    gives_up=claim.abandoned_seq()))
+            await self.command(Call("POST", claim.request.path + "/release", self._cleanup_limit(), body,
+                                    is_cleanup=True, gives_up=claim.acquire_seq()))
         except Refused as refusal:
             if refusal.code != "not_held":
                 raise
-
-    def _is_waiting(self, claim: Claim, run: dict[str, Any]) -> bool:
-        """Reports whether the request of `claim` is among the queued and deferred requests of `run`."""
-        return self._is_request_of(claim, run.get("request", {})) or self._is_deferred(claim, run)
-
-    def _is_deferred(self, claim: Claim, run: dict[str, Any]) -> bool:
-        return any(self._is_request_of(claim, waiting) for waiting in run.get("duplicates", []))
 
     def _is_request_of(self, claim: Claim, waiting: dict[str, Any]) -> bool:
         is_key = claim.request.kind == "key"
@@ -396,19 +369,18 @@ class Session:
             await self._give_back(claim, [(name, 0)])
 
     async def _names_to_withdraw(self, claim: Claim) -> tuple[str, ...]:
-        """Leaves out what the run holds or wants in other sessions, because a release would end that, too."""
+        """Leaves out the run's persistent holds, because a release without a token would end those, too."""
         kind, names = claim.request.kind, claim.request.names
         await self._give_back(claim, [(names[0], NO_TOKEN)])  # no late copy can outdate the read now
         run = await self._read_run(claim.run_id, self._cleanup_limit())
         sessions = {hold[kind]: hold.get("session") for hold in run["holds"] if kind in hold}
-        if not self._is_waiting(claim, run):
+        requests = [run.get("request", {}), *run.get("duplicates", [])]
+        if not any(self._is_request_of(claim, waiting) for waiting in requests):
             return tuple(name for name in names if sessions.get(name) == self.id)
         with suppress(Refused):  # for a key
-            await self._release_nothing(claim, {"withdraw": True}, self._cleanup_limit())
+            await self._leave_queue(claim, names[0])
             return await self._names_to_withdraw(claim)  # it may have been granted since the read
-        if self._is_deferred(claim, run):  # a release without a token spares the hold of another client (rule 32)
-            return names
-        return tuple(name for name in names if sessions.get(name, self.id) == self.id)
+        return tuple(name for name in names if sessions.get(name, self.id))
 
     async def _give_back(self, claim: Claim, holds: Collection[tuple[str, int]]) -> bool:
         """Sends a release for as long as the session lives. It returns false if the run lacks one of the holds."""
@@ -417,7 +389,7 @@ class Session:
         body: dict[str, Any] = gives[0] if len(gives) == 1 else {"refs": gives}
         report = claim.report()
         body.update(run_id=claim.run_id, failure=report.failure, unfinished=not report.is_finished)
-        gives_up = claim.abandoned_seq()
+        gives_up = 0 if claim.tokens else claim.acquire_seq()
         limit, failure = self._cleanup_limit(), None
         while not self._has_expired():
             try:

@@ -50,7 +50,7 @@ async def use_stream(caller: Caller, sessions: Callable[[], list[Session]]) -> N
             else:
                 stream.close()
 
-    headers = caller.headers()
+    headers = caller.cluster.headers()
     opening = caller.spawn(connect(caller.choice.pick(), caller.cluster.tls))
     try:
         stream = Stream(await wait_for(opening, ATTEMPT), on_loss)
@@ -63,7 +63,8 @@ async def use_stream(caller: Caller, sessions: Callable[[], list[Session]]) -> N
         watched: set[Session] = set()
         probed = worker.awake()
         # After a new token, the waiting requests must be sent again before the old one is revoked.
-        while stream.is_open and sessions() and headers == caller.headers() and stream.address == caller.choice.pick():
+        while (stream.is_open and sessions() and headers == caller.cluster.headers()
+               and stream.address == caller.choice.pick()):
             wanted = {session for session in sessions() if session.id and not session.to_open}
             for session in wanted - watched:  # the node watches what was kept alive over the stream
                 response = stream.send("POST", f"/v1/sessions/{session.id}/keepalive")
