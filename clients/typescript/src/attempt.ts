@@ -3,16 +3,12 @@ import type { Socket } from "node:net";
 import { awake } from "./clock.js";
 import type { Pool } from "./connections.js";
 import type { Json } from "./json.js";
-import type { Sender } from "./sender.js";
 
 export interface Request {
   method: string;
   path: string;
   body?: Json;
   pool: Pool;
-  sender?: Sender;
-  /** The request is queued already. */
-  isPoll?: boolean;
   /** How long the node may hold back its answer to a waiting acquire. */
   pollMs?: number;
   /** How long the node may take to accept a new connection. */

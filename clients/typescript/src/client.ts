@@ -16,8 +16,6 @@ import { Lock } from "./lock.js";
 import { checkName, checkOptions, MAX_WAIT_MS, refFields } from "./options.js";
 import type { AcquireOptions, Call, ClientOptions, KeyOptions, LockOptions, QueryOptions } from "./options.js";
 import { clusterChooser } from "./redirect.js";
-import type { ClaimTable } from "./runs.js";
-import { newSender } from "./sender.js";
 import { hasSessions, Session } from "./session.js";
 import { TICK_MS } from "./stream.js";
 import { sleep } from "./timers.js";
@@ -46,8 +44,6 @@ const printable = (text: string) => [...text.replace(/\p{C}/gu, "")].slice(0, 64
  */
 export class Client {
   readonly #chooseCluster: () => Cluster;
-  readonly #sender = newSender();
-  readonly #claims: ClaimTable = new Map();
   readonly #newSession: Json;
   readonly #idle = new IdleSessions();
   readonly #timeoutMs?: number;
@@ -143,7 +139,7 @@ export class Client {
   }
 
   async #drain(): Promise<void> {
-    // A call ends its own lock, after it has warned the other locks of its run.
+    // A call that is under way ends its own lock.
     const held = [...this.#locks].filter((lock) => lock.tokens.size > 0);
     for (const lock of held) {
       if (!lock.runningBlock) void lock.end();
@@ -201,9 +197,9 @@ export class Client {
       const reused = mayFail ? this.#idle.take(cluster) : undefined;
       const reserve = (mayFail && this.#calls.size <= MAX_RESERVING) || undefined; // many reservations would collide
       const settings = { reserve, ...this.#newSession };
-      const session = reused ?? (await Session.open(cluster, this.#sender, settings, deadline, signal));
+      const session = reused ?? (await Session.open(cluster, settings, deadline, signal));
       const onEnd = (ended: Hold) => this.#locks.delete(ended);
-      const lock = new Hold(session, this.#idle, this.#claims, runId || newRunId(), names, this.#timeoutMs, onEnd);
+      const lock = new Hold(session, this.#idle, runId || newRunId(), names, this.#timeoutMs, onEnd);
       lock.mayReuse = isInSeries && !latest;
       this.#locks.add(lock);
       const left = waitEnd - now();

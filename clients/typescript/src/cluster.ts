@@ -14,7 +14,6 @@ import { ATTEMPT_MS } from "./limits.js";
 import { prefetch } from "./lookups.js";
 import { pace } from "./pacing.js";
 import { isLoopback } from "./proxy.js";
-import type { Sender } from "./sender.js";
 import type { Stream } from "./stream.js";
 import { readText } from "./text.js";
 import { clearTimeout, monotonic, setTimeout, sleepInBackground } from "./timers.js";
@@ -48,8 +47,6 @@ const RETRY_CODES = ["no_leader", "outcome_unknown", "shutting_down", "internal"
 export interface CallOptions {
   deadline?: Deadline;
   pool?: Pool;
-  /** The client whose command this is. */
-  sender?: Sender;
   /** For an acquire that waits: until when, by the clock `now`, the node may hold back "queued". */
   pollUntil?: number;
   /** The request is queued already, so it does not make the client busy. */
@@ -229,12 +226,12 @@ export class Cluster {
     method: string, path: string, body?: Json, options: CallOptions = {},
   ): Promise<{ body: Json; sent: number }> {
     const stopMeasuring = measureStalls();
-    const { deadline = new Deadline(), pool = "commands", sender, isPoll } = options;
+    const { deadline = new Deadline(), pool = "commands", isPoll } = options;
     const isCounted = pool === "commands" && !isPoll;
     const began = monotonic();
     try {
       if (isCounted) this.choice.noteRequest();
-      const answer = await this.#retry({ method, path, body, pool, sender, isPoll }, deadline, options);
+      const answer = await this.#retry({ method, path, body, pool }, deadline, options);
       if (isCounted && !wasQueued(answer.body)) this.choice.noteResponse(began);
       return answer;
     } catch (error) {

@@ -3,14 +3,11 @@ import { Cancellation } from "./cancellation.js";
 import { inForeground, now } from "./clock.js";
 import type { Cluster } from "./cluster.js";
 import { Deadline } from "./deadline.js";
-import { LockdError, LockLost, Refused, Unavailable } from "./errors.js";
+import { LockdError, LockLost, Refused } from "./errors.js";
 import type { IdleSessions } from "./idle.js";
 import type { Json } from "./json.js";
-import { recall } from "./recall.js";
 import { failureText, sendRelease, typeOf } from "./release.js";
-import { addClaim, canonical, narrowClaim, removeClaim, settleAbandonment, settleGrant } from "./runs.js";
-import type { Claim, ClaimTable } from "./runs.js";
-import { closeSession, SEQ, type Session } from "./session.js";
+import { closeSession, type Session } from "./session.js";
 import { clearTimeout, setTimeout, sleep } from "./timers.js";
 import { watchLock } from "./watch.js";
 
@@ -19,10 +16,6 @@ const RELEASE_WAIT_MS = 5000;
 /** How long after its wait the cluster refuses a request, unless a new leader has begun the wait again. */
 const WAIT_SLACK_MS = 1000;
 const UNCLAIMED = "released without a claim of success";
-/** After these refusals, no copy of the request can be granted. */
-const FINAL_CODES = [
-  "occupied", "deadlock", "already_waiting", "limit_mismatch", "superseded", "no_match", "invalid_request", "forbidden",
-];
 
 /** clients/DESIGN.md has the table of phases and events. */
 type Phase = "waiting" | "held" | "releasing" | "done";
@@ -72,7 +65,6 @@ export class Hold {
   /** These are costly, so they are created only if the program asks for them. */
   #signal?: AbortSignal;
   #stopError?: LockLost;
-  readonly #claim: Claim;
   readonly #path: string;
   readonly #names: Json;
   readonly #onEnd: (hold: Hold) => void;
@@ -92,7 +84,7 @@ export class Hold {
 
   /** onEnd is called when the promise of `end` resolves. */
   constructor(
-    session: Session, idle: IdleSessions, table: ClaimTable, runId: string, names: Json, timeoutMs: number | undefined,
+    session: Session, idle: IdleSessions, runId: string, names: Json, timeoutMs: number | undefined,
     onEnd: (hold: Hold) => void,
   ) {
     this.#cluster = session.cluster;
@@ -104,17 +96,6 @@ export class Hold {
     this.#path = "key" in names ? "/v1/keys" : "/v1/locks";
     this.#onEnd = onEnd;
     session.onLoss = (why) => this.lose(why);
-    this.#claim = {
-      runId,
-      names: "key" in names ? [`key ${names.key}`] : (names.refs ?? [names]).map(({ ref }: Json) => `ref ${canonical(ref)}`),
-      table,
-      cluster: session.cluster,
-      isGranted: false,
-      isContested: false,
-      isIntact: (timeoutMs) => this.#isIntact(timeoutMs),
-      lose: (why) => this.lose(why),
-    };
-    addClaim(this.#claim);
   }
 
   /** The granted names, for messages. */
@@ -231,41 +212,33 @@ export class Hold {
     this.#stopped.onAbort((loss) => signal.abort(loss));
     this.#session.hasLease();
     signal.throwIfAborted();
-    const { id: session, toOpen: open, sender, usedSeq } = this.#session;
-    const numbers = { seq: usedSeq + SEQ.acquire, acked: usedSeq || undefined };
-    const body: Json = { run_id: this.runId, session, open, ...numbers, ...this.#names, ...fields };
+    const body = { open: this.#session.toOpen, ...this.#names, ...fields };
+    const answer = await this.#ask(body, waitEnd, deadline, signal);
+    this.#session.toOpen = undefined;
+    if (this.stopError) throw this.stopError;
+    this.#fields = fields;
+    this.#hold(answer);
+  }
+
+  /** Sends an acquire, and repeats it until it is granted or refused. */
+  async #ask(fields: Json, waitEnd: number, deadline: Deadline, signal: Cancellation): Promise<Json> {
+    const body = { run_id: this.runId, ...this.#session.nextFence(), ...fields };
     const pollUntil = fields.wait ? waitEnd + WAIT_SLACK_MS : undefined;
-    const send = async (body: Json, pollUntil?: number, isPoll?: boolean) => {
-      const options = { sender, signal, deadline, pollUntil, isPoll };
+    const send = async (body: Json, pollUntil?: number, isPoll?: boolean): Promise<Json> => {
+      const options = { signal, deadline, pollUntil, isPoll };
       return (await this.#cluster.call("POST", this.#path + "/acquire", body, options)).body;
     };
-    let isOverdue = false;
-    try {
-      let answer = await send(body, pollUntil);
-      while (answer.result === "queued") {
-        await sleep(20); // a node that shuts down answers at once
-        isOverdue = now() >= waitEnd + WAIT_SLACK_MS;
+    let answer = await send(body, pollUntil);
+    while (answer.result === "queued") {
+      await sleep(20); // a node that shuts down answers at once
+      if (now() >= waitEnd + WAIT_SLACK_MS) {
+        this.mayReuse = false; // the first request may stay queued
         // A try gets the refusal that the cluster is late with, or a grant that has just been made.
-        if (isOverdue) answer = await send({ ...body, wait: undefined, latest: undefined, seq: usedSeq + SEQ.try });
-        else answer = await send(body, pollUntil, true);
+        return send({ ...body, wait: undefined, latest: undefined, seq: this.#session.nextSeq() });
       }
-      if (isOverdue) this.mayReuse = false; // the first request may still be queued
-      this.#session.toOpen = undefined;
-      if (body.any) narrowClaim(this.#claim, answer.locks.map(({ ref }: Json) => `ref ${ref}`));
-      if (answer.session !== this.#session.id) this.lose();
-      else await settleGrant(this.#claim);
-      if (this.stopError) throw this.stopError;
-      if (this.#claim.isContested) cancel.throwIfAborted();
-      this.#fields = fields;
-      this.#hold(answer);
-    } catch (error) {
-      const isFinal = !isOverdue && error instanceof Refused && FINAL_CODES.includes(error.code) &&
-        (error.removed || !error.problem.withdrawn);
-      // After an outage, a recall would only make the call miss its time limit.
-      const tryRecall = async () => !(error instanceof Unavailable) && recall(this.#session, body, this.#stopped);
-      if (!isFinal) await settleAbandonment(this.#claim, tryRecall);
-      throw error;
+      answer = await send(body, pollUntil, true);
     }
+    return answer;
   }
 
   #hold(answer: Json): void {
@@ -296,7 +269,7 @@ export class Hold {
     this.#stopWork("its client was closed");
   }
 
-  #noteLoss(why = "it was broken or taken over, or its session has ended"): void {
+  #noteLoss(why = "it was broken or released elsewhere, or its session has ended"): void {
     this.#isOnlyClosed = false;
     this.#stopWork(why);
   }
@@ -322,10 +295,9 @@ export class Hold {
       if (!wasHeld) timer.unref();
       // A caller whose acquire has failed or was aborted does not wait longer.
       const onProgress = wasHeld ? () => void timer.refresh() : undefined;
-      this.#claim.ended = this.#giveBack(outcome, onProgress).then(() => {
+      void this.#giveBack(outcome, onProgress).then(() => {
         this.#phase = "done";
         clearTimeout(timer);
-        removeClaim(this.#claim);
         resolve();
       });
     }).then(() => {
@@ -345,27 +317,13 @@ export class Hold {
     process.emitWarning(`lockd: the cluster has not confirmed the success of ${this.names}; ${consequence}`);
   }
 
-  async #isIntact(timeoutMs: number): Promise<boolean> {
-    const { id, sender } = this.#session;
-    const cancel = new Cancellation();
-    const timer = setTimeout(() => cancel.abort(new Error("no answer")), timeoutMs);
-    try {
-      const options = { sender, signal: cancel, isCommand: false };
-      return !(await this.#cluster.call("POST", `/v1/sessions/${id}/keepalive`, undefined, options)).body.lost;
-    } catch {
-      return false;
-    } finally {
-      clearTimeout(timer);
-    }
-  }
-
   /** Releases the lock, and closes its session or leaves that to the next lock. It never rejects. */
   async #giveBack(outcome: Outcome, onProgress?: () => void): Promise<void> {
     const keepsSession = this.mayReuse && !this.#loss;
     let isHandedOn = false;
     try {
       if (outcome.kind !== "never delivered") {
-        const options = { sender: this.#session.sender, onProgress, deadline: new Deadline(this.#timeoutMs) };
+        const options = { onProgress, deadline: new Deadline(this.#timeoutMs) };
         const body = { ...this.#releaseBody(outcome), close: !keepsSession || undefined };
         const result = await inForeground(sendRelease(this.#cluster, this.#path + "/release", body, options));
         if (result.isLost) this.#noteLoss();
@@ -380,20 +338,15 @@ export class Hold {
         onProgress?.();
       }
       this.#session.stopRenewing();
-      await closeSession(this.#cluster, this.#session.sender, this.#session.id, { onProgress });
+      await closeSession(this.#cluster, this.#session.id, { onProgress });
     } catch (error) {
       if (error instanceof Refused) return;
       const { message } = error as Error;
       process.emitWarning(`lockd: run ${this.runId} has not released its lock, which will expire: ${message}`);
     } finally {
-      if (isHandedOn) this.#handOnSession();
+      if (isHandedOn) this.#idle.put(this.#session);
       else this.#session.stopRenewing();
     }
-  }
-
-  #handOnSession(): void {
-    this.#session.usedSeq += SEQ.withdraw;
-    this.#idle.put(this.#session);
   }
 
   #releaseBody({ kind, failure }: Outcome): Json {
@@ -401,7 +354,7 @@ export class Hold {
     return {
       run_id: this.runId,
       session: this.#session.id,
-      seq: this.#session.usedSeq + SEQ.release,
+      seq: this.#session.nextSeq(),
       failure,
       unfinished: kind === "unfinished" ? true : undefined,
       ...(gives.length === 1 ? gives[0] : { refs: gives }),

@@ -95,8 +95,7 @@ export class IdleSessions {
     const count = this.#idle.findLastIndex(({ since }) => since <= time) + 1;
     for (const { session } of this.#idle.splice(0, count)) {
       session.stopRenewing();
-      const { cluster, sender, id } = session;
-      const closing: Promise<unknown> = closeSession(cluster, sender, id, { deadline: new Deadline() })
+      const closing: Promise<unknown> = closeSession(session.cluster, session.id, { deadline: new Deadline() })
         .catch(() => {}) // it is gone, or will expire
         .then(() => this.#closing.delete(closing));
       this.#closing.add(closing);

@@ -2,7 +2,6 @@
 import { inspect } from "node:util";
 import { Refused } from "./errors.js";
 import type { Json } from "./json.js";
-import { canonical } from "./runs.js";
 
 /** The longest TTL and minimum hold that the cluster accepts. */
 const DAY_MS = 24 * 3600_000;
@@ -33,7 +32,10 @@ export interface AcquireOptions {
   signal?: AbortSignal;
   /** Is shown to users who ask who holds the lock. */
   reason?: string;
-  /** Makes several locks those of one run, so that the cluster can refuse a deadlock. */
+  /**
+   * Makes several locks those of one run, so that the cluster can refuse a deadlock. A second call for the same name
+   * waits for the first, as in another process.
+   */
   runId?: string;
   /**
    * A run of yours for which this one does a part of the work (rule 28). The call passes the freezes that this run
@@ -248,6 +250,16 @@ export function checkOptions(call: Call, given: unknown): void {
 
 export function checkName(parameter: string, name: unknown): void {
   if (!isName(name)) refuse(`${parameter} must be a name: a string that is not empty, not ${show(name)}`);
+}
+
+/** Returns a reference as the cluster stores it. */
+function canonical(ref: string): string {
+  const segments: string[] = [];
+  for (const segment of ref.normalize("NFC").split("/")) {
+    if (segment === "..") segments.pop();
+    else if (segment !== "" && segment !== ".") segments.push(segment);
+  }
+  return segments.join("/");
 }
 
 /** Returns a copy of refs as an array. */

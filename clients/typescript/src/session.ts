@@ -7,7 +7,6 @@ import { Deadline, MAX_STALL_MS } from "./deadline.js";
 import { isRefused, Unavailable } from "./errors.js";
 import type { Json } from "./json.js";
 import { ATTEMPT_MS, MAX_BATCH } from "./limits.js";
-import type { Sender } from "./sender.js";
 import { clearTimeout, setInterval, sleep } from "./timers.js";
 
 /** How long a cancelled call waits for a session that is being opened, in order to close it. */
@@ -22,13 +21,9 @@ const timingBase = (ttlMs: number): number => Math.min(ttlMs, MAX_TIMING_BASE_MS
 const keepaliveIntervalMs = (ttlMs: number): number => timingBase(ttlMs) / 3;
 const keepaliveAttemptMs = (ttlMs: number): number => Math.min(timingBase(ttlMs) / 4, ATTEMPT_MS);
 
-/** The commands that one lock may send, and their numbers after the session's usedSeq (rule 12). */
-export const SEQ = { acquire: 1, try: 2, release: 3, fence: 4, withdraw: 5 } as const;
-
 /** A session's lease, as the client counts it. */
 export class Session {
   readonly cluster: Cluster;
-  readonly sender: Sender;
   readonly id: string;
   readonly ttlMs: number;
   /** Is called when the lease or one of the session's holds is lost. */
@@ -39,15 +34,13 @@ export class Session {
   toOpen?: Json;
   /** Says why the cluster has refused the API token since the last renewal, if it has. */
   denial?: string;
-  /** The commands of its former locks have numbers up to this one. */
-  usedSeq = 0;
+  #lastSeq = 0;
   #stalledAtRenewal = stalled();
   #isRenewed = true;
   readonly #keeper: Keeper;
 
-  private constructor(cluster: Cluster, sender: Sender, opened: Json, sent: number, toOpen?: Json) {
+  private constructor(cluster: Cluster, opened: Json, sent: number, toOpen?: Json) {
     this.cluster = cluster;
-    this.sender = sender;
     this.toOpen = toOpen;
     this.id = opened.id;
     this.ttlMs = opened.ttl_ms;
@@ -57,25 +50,35 @@ export class Session {
   }
 
   /** If the session is slow to open, its lease begins with a keepalive. Nothing relies on the lease yet. */
-  static async open(
-    cluster: Cluster, sender: Sender, settings: Json, deadline: Deadline, signal: Cancellation,
-  ): Promise<Session> {
+  static async open(cluster: Cluster, settings: Json, deadline: Deadline, signal: Cancellation): Promise<Session> {
     for (;;) {
       signal.throwIfAborted();
-      const opening = cluster.call("POST", "/v1/sessions", settings, { deadline, sender });
+      const opening = cluster.call("POST", "/v1/sessions", settings, { deadline });
       try {
         const { body, sent } = await unlessAborted(opening, signal);
-        if (body.reserved) return new Session(cluster, sender, body, now(), { ...settings, reserve: undefined });
-        if (now() < sent + keepaliveIntervalMs(body.ttl_ms)) return new Session(cluster, sender, body, sent);
+        if (body.reserved) return new Session(cluster, body, now(), { ...settings, reserve: undefined });
+        if (now() < sent + keepaliveIntervalMs(body.ttl_ms)) return new Session(cluster, body, sent);
         const renewedAt = await unlessAborted(beginLease(cluster, body, deadline), signal);
-        if (renewedAt !== undefined) return new Session(cluster, sender, body, renewedAt);
+        if (renewedAt !== undefined) return new Session(cluster, body, renewedAt);
       } catch (error) {
         deadline.stopRetrying();
-        const closing = opening.then(({ body }) => closeSession(cluster, sender, body.id)).catch(() => {});
+        const closing = opening.then(({ body }) => closeSession(cluster, body.id)).catch(() => {});
         if (signal.aborted) await waitAtMost(LATE_OPEN_MS, closing);
         throw error;
       }
     }
+  }
+
+  /** Numbers a command, so that the cluster applies it once (rule 12). */
+  nextSeq(): number {
+    this.#lastSeq++;
+    return this.#lastSeq;
+  }
+
+  /** Returns the fields of a command after which the cluster refuses late copies of all earlier ones. */
+  nextFence(): Json {
+    const acked = this.#lastSeq || undefined;
+    return { session: this.id, seq: this.nextSeq(), acked };
   }
 
   /** Reads the clock, and reports a lease that is over to onLoss. */
@@ -142,9 +145,9 @@ function beginLease(cluster: Cluster, opened: Json, deadline: Deadline): Promise
 
 /** Ends a session with its holds, its waiting request and any late copy of that. By default, it outlasts an outage. */
 export function closeSession(
-  cluster: Cluster, sender: Sender, id: string, { deadline = new Deadline(MAX_STALL_MS), onProgress }: CallOptions = {},
+  cluster: Cluster, id: string, { deadline = new Deadline(MAX_STALL_MS), onProgress }: CallOptions = {},
 ): Promise<unknown> {
-  return cluster.call("DELETE", `/v1/sessions/${id}`, undefined, { sender, deadline, onProgress });
+  return cluster.call("DELETE", `/v1/sessions/${id}`, undefined, { deadline, onProgress });
 }
 
 /** Reports whether the process renews any session. */

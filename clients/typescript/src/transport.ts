@@ -6,7 +6,6 @@ import { freeSpareFile, isOutOfFiles, limitDial, MAX_COMMANDS, type StartRequest
 import { Refused } from "./errors.js";
 import type { Json } from "./json.js";
 import { ATTEMPT_MS } from "./limits.js";
-import { headersOf, newSender, type Sender } from "./sender.js";
 import { SilenceDetector } from "./silence.js";
 import { Stream } from "./stream.js";
 import { setTimeout, sleepInBackground } from "./timers.js";
@@ -15,8 +14,6 @@ import { handshake } from "./websocket.js";
 const MAX_ANSWER_LENGTH = 8 << 20;
 /** A longer body could make the node close a stream, which others share. */
 const MAX_STREAM_BODY_LENGTH = 64 << 10;
-/** With that many streams, no further client gets its own. A program may create a client for each call. */
-const MAX_STREAMS = 8;
 /** How long a node whose stream has failed is not asked for another. */
 const NO_STREAM_MS = 5000;
 /** That many commands within BUSY_MS open a stream, over which a command costs far less than over HTTP. */
@@ -32,18 +29,17 @@ interface StreamSlot {
   stream?: Stream;
 }
 
-const slotKey = (address: string, sender: Sender): string => `${sender.clientId} ${address}`;
-
 export class Transport {
   readonly silence = new SilenceDetector();
   readonly #start: StartRequest;
-  /** By slotKey. After a failure, the slot stays empty for NO_STREAM_MS. */
+  /** By node. After a failure, the slot stays empty for NO_STREAM_MS. */
   readonly #slots = new Map<string, StreamSlot>();
   /** The attempts that may be waiting in a queue. */
   readonly #waiting = new Set<Attempt>();
   /** How many commands are using a connection of their own. */
   #commands = 0;
-  readonly #allClients = newSender("");
+  /** How many commands were sent over HTTP since a time by the clock `awake`. */
+  #recent = { since: -Infinity, commands: 0 };
   /** The leader's URL according to the last answer. */
   leader = "";
 
@@ -73,10 +69,8 @@ export class Transport {
     for (const attempt of this.#waiting) attempt.abort(new Error("the credentials have changed"));
   }
 
-  async openStream(address: string, sender?: Sender): Promise<Stream> {
-    const start: StartRequest = (method, url, headers, ...rest) =>
-      this.#start(method, url, { ...headers, ...headersOf(sender) }, ...rest);
-    const stream = new Stream(await handshake(start, address));
+  async openStream(address: string): Promise<Stream> {
+    const stream = new Stream(await handshake(this.#start, address));
     void stream.closed.then((reason) => {
       if (reason === "silent") this.silence.noteSilence(address, awake() - ATTEMPT_MS);
     });
@@ -86,49 +80,33 @@ export class Transport {
   async #route(attempt: Attempt): Promise<void> {
     const { address, request } = attempt;
     if (request.pool !== "commands") return attempt.resolve(await this.#overHTTP(attempt, request));
-    const sender = this.#senderOf(attempt);
-    const key = slotKey(address, sender);
-    const wantsStream = this.#slots.get(key)?.stream || this.#commands >= MAX_COMMANDS;
+    const wantsStream = this.#slots.get(address)?.stream || this.#commands >= MAX_COMMANDS;
     if (!wantsStream || JSON.stringify(request.body ?? {}).length > MAX_STREAM_BODY_LENGTH) {
-      this.#openStreamIfBusy(attempt, sender);
+      this.#openStreamIfBusy(attempt);
       this.#commands++;
       return attempt.resolve(await this.#overHTTP(attempt, request).finally(() => this.#commands--));
     }
-    const slot = this.#slots.get(key) ?? this.#openSlot(address, sender);
-    if (slot && !slot.stream) await slot.ready;
-    if (slot?.stream) {
+    const slot = this.#slots.get(address) ?? this.#openSlot(address);
+    if (!slot.stream) await slot.ready;
+    if (slot.stream) {
       this.leader = slot.stream.leader || this.leader;
       return slot.stream.send(attempt);
     }
     const answer = await this.#overHTTP(attempt, { ...request, pool: "queue", pollMs: request.pollMs && 0 });
-    // Without a slot, its next poll waits on the stream of all clients.
-    if (slot && answer.status === 202) await sleepInBackground(Math.min(request.pollMs ?? 0, ASK_EVERY_MS));
+    if (answer.status === 202) await sleepInBackground(Math.min(request.pollMs ?? 0, ASK_EVERY_MS));
     attempt.resolve(answer);
   }
 
-  /** A stream has the client id of its handshake. A poll needs none, because its session is open and has the id. */
-  #senderOf({ address, request }: Attempt): Sender {
-    const own = request.sender ?? this.#allClients;
-    return request.isPoll && !this.#mayHaveSlot(address, own) ? this.#allClients : own;
+  #openStreamIfBusy({ address, startedAt }: Attempt): void {
+    if (startedAt - this.#recent.since > BUSY_MS) this.#recent = { since: startedAt, commands: 0 };
+    this.#recent.commands++;
+    const isBusy = this.#recent.commands >= BUSY_COMMANDS;
+    if (isBusy && !this.#slots.has(address)) this.#openSlot(address);
   }
 
-  #mayHaveSlot(address: string, sender: Sender): boolean {
-    return sender === this.#allClients || this.#slots.size < MAX_STREAMS || this.#slots.has(slotKey(address, sender));
-  }
-
-  #openStreamIfBusy({ address, startedAt }: Attempt, sender: Sender): void {
-    if (startedAt - sender.recent.since > BUSY_MS) sender.recent = { since: startedAt, commands: 0 };
-    sender.recent.commands++;
-    const isBusy = sender.recent.commands >= BUSY_COMMANDS;
-    if (isBusy && !this.#slots.has(slotKey(address, sender))) this.#openSlot(address, sender);
-  }
-
-  /** Returns undefined if other clients have all streams. */
-  #openSlot(address: string, sender: Sender): StreamSlot | undefined {
-    if (!this.#mayHaveSlot(address, sender)) return undefined;
-    const key = slotKey(address, sender);
+  #openSlot(address: string): StreamSlot {
     const remove = (): void => {
-      if (this.#slots.get(key) === slot) this.#slots.delete(key);
+      if (this.#slots.get(address) === slot) this.#slots.delete(address);
     };
     const suspend = (): void => {
       slot.stream = undefined;
@@ -138,8 +116,8 @@ export class Transport {
       slot.stream = stream;
       void stream.closed.then((reason) => (reason === "unused" ? remove() : suspend()));
     };
-    const slot: StreamSlot = { ready: this.openStream(address, sender).then(fill, suspend) };
-    this.#slots.set(key, slot);
+    const slot: StreamSlot = { ready: this.openStream(address).then(fill, suspend) };
+    this.#slots.set(address, slot);
     return slot;
   }
 
@@ -147,7 +125,7 @@ export class Transport {
     if (attempt.isAborted) return attempt.answer;
     const { method, path, body, pool, pollMs, dialMs } = request;
     const data = JSON.stringify(pollMs === undefined ? body : { ...body, poll: `${Math.ceil(pollMs)}ms` });
-    const headers = { "Content-Type": "application/json", ...headersOf(request.sender) };
+    const headers = { "Content-Type": "application/json" };
     const outgoing = this.#start(method, attempt.address + path, headers, pool);
     attempt.onAbort = () => outgoing.destroy(new Error("no answer"));
     outgoing.on("socket", (socket) => {
