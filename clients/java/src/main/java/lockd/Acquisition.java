@@ -13,11 +13,6 @@ final class Acquisition {
     private static final long RESTART_MS = 100;
     /** A node that shuts down answers "queued" at once. */
     private static final long REPEAT_MS = 20;
-    /** After these refusals, no copy of the request can be granted. */
-    private static final String[] FINAL_CODES = {
-        "occupied", "deadlock", "already_waiting", "limit_mismatch", "superseded", "no_match", "invalid_request",
-        "forbidden",
-    };
 
     private final Request request;
     private final LockOptions options;
@@ -26,7 +21,6 @@ final class Acquisition {
     private final Openings openings;
     private final IdleSessions idle;
     private final long waitEnd;
-    private boolean isOverdue;
 
     Acquisition(Request request, long timeoutMs, Cancellation closing, Openings openings, IdleSessions idle) {
         this.request = request;
@@ -56,11 +50,8 @@ final class Acquisition {
                     Json settings = newSession.with("reserve", reserves);
                     openings.inTurn(deadline, () -> hold.open(settings, deadline));
                 }
+                hold.setReusable(isInSeries && !options.latest);
                 acquire(hold);
-                // After a try, the first request may still be queued.
-                if (isInSeries && !options.latest && !isOverdue) {
-                    hold.allowReuse();
-                }
                 return hold;
             } catch (InterruptedException | RuntimeException | Error e) {
                 hold.endUndelivered(); // in an outage, it goes on in the background
@@ -88,38 +79,33 @@ final class Acquisition {
     }
 
     private void acquire(Hold hold) throws InterruptedException {
-        long leftMs = Math.min(waitEnd - Clock.now(), MAX_WAIT_MS);
-        Json body = request.fields().with("run_id", hold.runId(), "session", hold.session().id(),
-                "seq", hold.seq(Command.ACQUIRE), "acked", hold.formerSeq() > 0 ? hold.formerSeq() : null,
-                "open", hold.session().toOpen(), "wait", Json.duration(leftMs), "latest", options.latest && leftMs > 0,
+        long leftMs = waitEnd - Clock.now();
+        Json fields = request.fields().with("open", hold.session().toOpen(), "latest", options.latest && leftMs > 0,
                 "reason", options.reason, "min_hold", Json.duration(options.minHoldMs), "first", options.first,
                 "keep_on_failure", Json.duration(options.keepOnFailureMs), "outer_run_id", options.outerRunId,
                 "until_success", options.untilSuccess);
-        isOverdue = false;
-        try {
-            Json answer = send(hold, body, false);
-            while (answer.text("result").equals("queued")) {
-                hold.cancellation().sleep(REPEAT_MS);
-                // A try gets the refusal that the cluster is late with, or a grant that has just been made.
-                isOverdue = Clock.now() >= waitEnd + WAIT_SLACK_MS;
-                Json next = isOverdue ? body.with("wait", null, "latest", null, "seq", hold.seq(Command.TRY)) : body;
-                answer = send(hold, next, true);
-            }
-            hold.accept(answer);
-        } catch (InterruptedException | RuntimeException e) {
-            boolean isFinal = !isOverdue && e instanceof RefusedException refusal && RefusedException.is(e, FINAL_CODES)
-                    && (refusal.isRemoved() || !refusal.problem().flag("withdrawn"));
-            if (!isFinal) { // after an outage, a recall would only make the call miss its time limit
-                hold.runs().settleAbandonment(hold, !(e instanceof UnavailableException));
-            }
-            throw e;
-        }
+        hold.accept(ask(hold, fields, leftMs, deadline));
     }
 
-    private Json send(Hold hold, Json body, boolean isPoll) throws InterruptedException {
-        Call call = Call.command(request.path("acquire"), body, deadline).until(hold.cancellation());
-        call.pollUntil = body.has("wait") ? waitEnd + WAIT_SLACK_MS : null;
-        call.isPoll = isPoll;
-        return hold.call(call);
+    /** Sends an acquire in the session of {@code hold}, and repeats it until it is granted or refused. */
+    static Json ask(Hold hold, Json fields, long waitMs, Deadline deadline) throws InterruptedException {
+        long overdueAt = Clock.now() + waitMs + WAIT_SLACK_MS;
+        Json body = hold.session().nextFence(fields)
+                .with("run_id", hold.runId(), "wait", Json.duration(Math.min(waitMs, MAX_WAIT_MS)));
+        for (boolean isPoll = false;; isPoll = true) {
+            Call call = Call.command(hold.request().path("acquire"), body, deadline).until(hold.cancellation());
+            call.pollUntil = body.has("wait") ? overdueAt : null;
+            call.isPoll = isPoll;
+            Json answer = hold.cluster().call(call).body();
+            if (!answer.text("result").equals("queued")) {
+                return answer;
+            }
+            hold.cancellation().sleep(REPEAT_MS);
+            if (Clock.now() >= overdueAt) {
+                hold.setReusable(false); // the first request may stay queued
+                // A try gets the refusal that the cluster is late with, or a grant that has just been made.
+                body = body.with("wait", null, "latest", null, "seq", hold.session().nextSeq());
+            }
+        }
     }
 }

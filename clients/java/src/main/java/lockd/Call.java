@@ -18,8 +18,6 @@ final class Call {
     final Json body;
     final Deadline deadline;
     Cancellation cancellation = new Cancellation();
-    /** The client whose command this is, or null. */
-    Sender sender;
     long attemptMs = Attempt.ATTEMPT_MS;
     /** For an acquire that waits: until when, by Clock.now, the node may hold back the answer "queued". */
     Long pollUntil;
@@ -59,11 +57,6 @@ final class Call {
             encodedBody = new Json.Encoded(body.toString());
         }
         return encodedBody;
-    }
-
-    Call from(Sender client) {
-        sender = client;
-        return this;
     }
 
     Call until(Cancellation cancelled) {

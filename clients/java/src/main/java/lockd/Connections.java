@@ -58,7 +58,7 @@ final class Connections {
             Node target = proxy == null ? locate(node, call.kind) : node;
             HttpRequest.Builder request = HttpRequest.newBuilder(target.uri(call.path)).method(call.method,
                     body == null ? BodyPublishers.noBody() : BodyPublishers.ofString(body.toString()));
-            headers(proxy, call.sender, true).forEach(request::header);
+            headers(proxy, true).forEach(request::header);
             request.header("Content-Type", "application/json");
             return pools.get(target, call.kind, locate(proxy)).send(node, request.build());
         } catch (IOException | InterruptedException e) {
@@ -67,14 +67,13 @@ final class Connections {
         }
     }
 
-    WebSocket openWebSocket(Node node, Sender sender, WebSocket.Listener listener)
-            throws IOException, InterruptedException {
+    WebSocket openWebSocket(Node node, WebSocket.Listener listener) throws IOException, InterruptedException {
         rereader.refresh();
         Proxy proxy = route(node);
         Node target = proxy == null ? locate(node, Call.Kind.COMMAND) : node;
         HttpPool pool = pools.get(target, Call.Kind.COMMAND, locate(proxy));
         WebSocket.Builder builder = pool.newWebSocketBuilder();
-        headers(proxy, sender, true).forEach(builder::header);
+        headers(proxy, true).forEach(builder::header);
         URI url = URI.create(target.uri("/v1/stream").toString().replaceFirst("^http", "ws"));
         builder.connectTimeout(Duration.ofMillis(Attempt.ATTEMPT_MS));
         return pool.openWebSocket(node, () -> builder.buildAsync(url, listener));
@@ -198,7 +197,7 @@ final class Connections {
             return null;
         }
         HttpRequest.Builder request = HttpRequest.newBuilder(url).timeout(TRIAL);
-        headers(proxy, null, false).forEach(request::header);
+        headers(proxy, false).forEach(request::header);
         try {
             AnswerReader.check(pools.get(node, Call.Kind.QUERY, locate(proxy)).send(node, request.build()));
             proxyFailures.remove(node);
@@ -227,11 +226,8 @@ final class Connections {
         }
     }
 
-    private Map<String, String> headers(Proxy proxy, Sender sender, boolean signsIn) {
+    private Map<String, String> headers(Proxy proxy, boolean signsIn) {
         var headers = new HashMap<String, String>();
-        if (sender != null && sender.clientId != null) {
-            headers.put("Lockd-Client-Id", sender.clientId);
-        }
         if (signsIn && !token.isEmpty()) {
             rereadToken();
             headers.put("Authorization", "Bearer " + token);

@@ -17,7 +17,7 @@ import java.util.concurrent.CompletableFuture;
  *
  * <p>If the lock is lost, {@link #lost} completes, and {@link #token} and {@link #close} throw. The client also
  * interrupts the thread that acquired the lock, unless that has {@linkplain LockOptions.Builder#interruptOnLoss
- * declined}, or is itself closing the client, checking the lock or locking the name again in the same run.
+ * declined}, or is itself closing the client or checking the lock.
  */
 public final class HeldLock implements AutoCloseable {
     /** Stands in for the text of a failure that cannot be built. */

@@ -19,8 +19,6 @@ final class Hold {
     /** The phases in their order. A hold only moves back if another thread must continue its release. */
     private enum Phase {
         WAITING,
-        /** The grant has arrived. The other locks of the run learn of it before the program does. */
-        GRANTED,
         HELD,
         /** The outcome is decided, but no thread sends it yet. */
         RELEASE_PENDING,
@@ -33,8 +31,6 @@ final class Hold {
     }
 
     private final Cluster cluster;
-    private final Sender sender;
-    private final Runs runs;
     private final Request request;
     private final String runId;
     private final Users users;
@@ -45,8 +41,6 @@ final class Hold {
     /** The thread that a loss interrupts, or null. */
     private volatile Thread holder;
     private volatile Session session;
-    /** The last number that former locks have used in the session, or 0. */
-    private volatile long formerSeq;
     /** Is empty until the phase is HELD. */
     private volatile List<Json> grants = List.of();
     /** Changes only under the monitor. */
@@ -61,10 +55,8 @@ final class Hold {
     /** The program was told of a loss only because the client or the JVM shuts down. */
     private boolean isLostByShutdown;
 
-    Hold(Cluster cluster, Sender sender, Runs runs, Request request, long timeoutMs, Users users, IdleSessions idle) {
+    Hold(Cluster cluster, Request request, long timeoutMs, Users users, IdleSessions idle) {
         this.cluster = cluster;
-        this.sender = sender;
-        this.runs = runs;
         this.request = request;
         this.users = users;
         release = new Release(this, timeoutMs, idle);
@@ -74,19 +66,6 @@ final class Hold {
 
     Cluster cluster() {
         return cluster;
-    }
-
-    Sender sender() {
-        return sender;
-    }
-
-    Runs runs() {
-        return runs;
-    }
-
-    /** Sends a request as this hold's client, and returns the body of the response. */
-    Json call(Call call) throws InterruptedException {
-        return cluster.call(call.from(sender)).body();
     }
 
     Request request() {
@@ -99,14 +78,6 @@ final class Hold {
 
     Session session() {
         return session;
-    }
-
-    long formerSeq() {
-        return formerSeq;
-    }
-
-    long seq(Command command) {
-        return formerSeq + command.ordinal() + 1;
     }
 
     Thread holder() {
@@ -135,34 +106,25 @@ final class Hold {
         return ended;
     }
 
-    /** Reports whether the grant has arrived, and the release has not begun. */
-    boolean isGranted() {
-        Phase current = phase;
-        return current == Phase.GRANTED || current == Phase.HELD;
-    }
-
     boolean isEnding() {
         return !phase.isBefore(Phase.RELEASE_PENDING);
     }
 
     void open(Json settings, Deadline deadline) throws InterruptedException {
         cluster.ticker().after(REVIEW_MS, this::review);
-        session = Session.open(cluster, sender, settings, deadline, cancellation, this::noteSessionLoss);
-        runs.claim(this, request.names());
+        session = Session.open(cluster, settings, deadline, cancellation, this::noteSessionLoss);
     }
 
     /** Is {@link #open} with a session from {@link IdleSessions#take}. */
     void reuse(Session idle) {
-        formerSeq = idle.usedSeq();
         session = idle;
         idle.attach(this::noteSessionLoss);
         cluster.ticker().after(REVIEW_MS, this::review);
-        runs.claim(this, request.names());
     }
 
-    /** Lets a clean release leave the session open for the next lock. Call it before the program gets the lock. */
-    void allowReuse() {
-        release.allowReuse();
+    /** Says whether a clean release leaves the session open for the next lock. Call it before the release. */
+    void setReusable(boolean isReusable) {
+        release.setReusable(isReusable);
     }
 
     private void noteSessionLoss() {
@@ -191,27 +153,12 @@ final class Hold {
     void accept(Json answer) throws InterruptedException {
         List<Json> granted = request.isKey() ? List.of(answer) : answer.objects("locks");
         session.noteOpen();
-        if (request.fields().has("any")) {
-            runs.claim(this, granted.stream().map(grant -> grant.text("ref")).toList());
-        }
-        if (answer.text("session").equals(session.id())) {
-            noteGrant();
-            runs.settleGrant(this);
-        } else {
-            lose(Session.GONE);
-        }
         cancellation.check();
         synchronized (this) {
             check();
             grants = granted;
             phase = Phase.HELD;
             cluster.watcher().add(this);
-        }
-    }
-
-    private synchronized void noteGrant() {
-        if (phase == Phase.WAITING) {
-            phase = Phase.GRANTED;
         }
     }
 
@@ -265,10 +212,8 @@ final class Hold {
         if (isLost() || isEnding()) {
             return;
         }
-        // A thread that locks the name again in the same run expects to lose this lock.
-        boolean isExpected = holder == Thread.currentThread() || runs.rivals(this).stream()
-                .anyMatch(rival -> rival.holder == holder && rival.phase.isBefore(Phase.HELD));
-        boolean interrupts = request.options().interruptOnLoss && phase == Phase.HELD && !isExpected;
+        boolean interrupts = request.options().interruptOnLoss && phase == Phase.HELD
+                && holder != Thread.currentThread();
         // A pause of this process is the better explanation.
         String cause = session == null ? why : Objects.requireNonNullElse(session.expiry(), why);
         loss.record(phase == Phase.HELD ? names() : "the place in the queue", cause, interrupts ? holder : null);
@@ -414,7 +359,6 @@ final class Hold {
             } catch (LinkageError e) {
                 // A server has stopped the class loader of the application. The session expires.
             }
-            runs.remove(this);
             ended.complete(null);
         } finally {
             synchronized (this) {
@@ -426,7 +370,7 @@ final class Hold {
     /** Marks the holds as lost by a shutdown, and waits until they are given back. */
     static void abortAll(List<Hold> holds, String why) {
         holds.forEach(hold -> hold.loseByShutdown(why));
-        // A call that is under way ends its own hold, after it has warned the other locks of its run.
+        // A call that is under way ends its own hold.
         holds.stream().filter(hold -> !hold.phase.isBefore(Phase.HELD)).forEach(Hold::endUnclaimed);
         awaitEnds(holds);
     }

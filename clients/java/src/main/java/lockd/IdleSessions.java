@@ -22,7 +22,6 @@ final class IdleSessions {
     private record Idle(Session session, long since) { }
 
     private final Cluster cluster;
-    private final Sender sender;
     /** The newest is last and is taken first, so that a surplus times out. */
     private final Deque<Idle> idle = new ArrayDeque<>();
     /** The sessions that have timed out, and wait for a thread that closes them. */
@@ -35,9 +34,8 @@ final class IdleSessions {
     private long successors;
     private long releasedAt = -Clock.FOREVER;
 
-    IdleSessions(Cluster cluster, Sender sender) {
+    IdleSessions(Cluster cluster) {
         this.cluster = cluster;
-        this.sender = sender;
     }
 
     /** Counts a new lock, and reports whether it continues a series, so that another one is likely to follow it. */
@@ -133,7 +131,7 @@ final class IdleSessions {
     private void closeUnwanted() {
         for (Session session = nextUnwanted(); session != null; session = nextUnwanted()) {
             try {
-                cluster.call(session.closing(new Deadline(Deadline.DEFAULT)).from(sender));
+                cluster.call(session.closing(new Deadline(Deadline.DEFAULT)));
             } catch (InterruptedException | RuntimeException | OutOfMemoryError | LinkageError e) {
                 // It is gone, or will expire.
             }

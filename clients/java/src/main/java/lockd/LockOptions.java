@@ -124,8 +124,8 @@ public final class LockOptions {
         }
 
         /**
-         * Makes several locks those of one run, so that the cluster can refuse a deadlock. If the run locks a name
-         * that it holds, its earlier lock is lost. By default, each call is a run of its own.
+         * Makes several locks those of one run, so that the cluster can refuse a deadlock. A second call for the
+         * same name waits for the first, as in another process. By default, each call is a run of its own.
          *
          * @param id at most 128 bytes
          * @return this builder

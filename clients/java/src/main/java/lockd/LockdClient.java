@@ -38,8 +38,6 @@ public final class LockdClient implements AutoCloseable {
 
     private final Clusters.Shared shared;
     private final Cluster cluster;
-    private final Sender sender = Sender.ofNewClient();
-    private final Runs runs = new Runs();
     private final SessionKind forLocks;
     private final SessionKind forLeaders;
     private final long timeoutMs;
@@ -66,8 +64,8 @@ public final class LockdClient implements AutoCloseable {
         isFromEnvironment = from.addresses.isEmpty() && !followsGivenCredentials;
         shared = Clusters.join(settings);
         cluster = shared.cluster;
-        forLocks = new SessionKind(from.sessionSettings(DEFAULT_TTL_MS), new IdleSessions(cluster, sender));
-        forLeaders = new SessionKind(from.sessionSettings(DEFAULT_LEADER_TTL_MS), new IdleSessions(cluster, sender));
+        forLocks = new SessionKind(from.sessionSettings(DEFAULT_TTL_MS), new IdleSessions(cluster));
+        forLeaders = new SessionKind(from.sessionSettings(DEFAULT_LEADER_TTL_MS), new IdleSessions(cluster));
         timeoutMs = from.timeoutMs;
         closeTimeoutMs = from.closeTimeoutMs;
     }
@@ -315,7 +313,7 @@ public final class LockdClient implements AutoCloseable {
     }
 
     private Hold add(Request request, Users users, IdleSessions idle) {
-        var hold = new Hold(cluster, sender, runs, request, timeoutMs, users, idle);
+        var hold = new Hold(cluster, request, timeoutMs, users, idle);
         synchronized (holds) {
             if (isClosed) {
                 throw closed();

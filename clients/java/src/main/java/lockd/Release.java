@@ -17,6 +17,8 @@ final class Release {
     private volatile boolean mayReuse;
     /** The session may belong to another lock by now. */
     private boolean isHandedOn;
+    /** Is 0 until the first copy. */
+    private long seq;
     /** How many copies of the release the cluster may have applied. One thread at a time sends them. */
     private int copies;
     /** The release that {@link #tryBriefly} has sent, until {@link #run} continues it. */
@@ -28,8 +30,8 @@ final class Release {
         this.idle = idle;
     }
 
-    void allowReuse() {
-        mayReuse = true;
+    void setReusable(boolean isReusable) {
+        mayReuse = isReusable;
     }
 
     /** Call it once, when the outcome is decided. All copies of the release must have the same body. */
@@ -55,7 +57,7 @@ final class Release {
     /** Is {@link Cluster#tryBriefly} for the release. {@link #run} must follow. */
     boolean tryBriefly(Outcome outcome, String failure) {
         begun = newCall(outcome, failure);
-        return hold.cluster().tryBriefly(begun.from(hold.sender()));
+        return hold.cluster().tryBriefly(begun);
     }
 
     /** Returns when the session is closed, idle, or left to expire. Call it again if it runs out of memory. */
@@ -99,12 +101,15 @@ final class Release {
             gives.add(Json.of(field, grant.text(field), "token", grant.number("token")));
         }
         Json names = gives.size() == 1 ? gives.get(0) : Json.of("refs", gives);
-        return names.with("run_id", hold.runId(), "session", hold.session().id(), "seq", hold.seq(Command.RELEASE),
+        return names.with("run_id", hold.runId(), "session", hold.session().id(), "seq", seq,
                 "close", !mayReuse, "failure", failure == null ? null : oneLine(failure),
                 "unfinished", outcome == Outcome.CANCELLED);
     }
 
     private Call newCall(Outcome outcome, String failure) {
+        if (seq == 0) {
+            seq = hold.session().nextSeq();
+        }
         Call call = Call.command(hold.request().path("release"), body(outcome, failure), new Deadline(timeoutMs));
         call.onSend = () -> copies++;
         return call;
@@ -116,7 +121,7 @@ final class Release {
             send(call);
             idle.noteRelease();
             if (mayReuse) {
-                hold.session().detach(hold.seq(Command.WITHDRAW));
+                hold.session().detach();
                 idle.put(hold.session());
                 isHandedOn = true;
             }
@@ -148,7 +153,7 @@ final class Release {
         if (call.sent == null) {
             call.onProgress.run();
         }
-        hold.call(call);
+        hold.cluster().call(call);
     }
 
     /** Returns a text that the cluster accepts as a failure. */

@@ -4,22 +4,21 @@ import java.text.Normalizer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.List;
+import java.util.HashSet;
 
 /**
  * What a call wants to lock. Its factories throw IllegalArgumentException if names and options do not fit together.
  *
- * @param names the key, or the references in canonical form
  * @param fields the fields of the acquire that say what to lock
  */
-record Request(boolean isKey, List<String> names, Json fields, LockOptions options) {
+record Request(boolean isKey, Json fields, LockOptions options) {
     static final int MAX_REFS = 64;
 
     static Request forKey(String key, LockOptions options) {
         Checks.name("key", key);
         Checks.require(!options.shared && !options.tree && options.any == null && options.where == null
                 && options.through == null, "shared, tree, any, where and through apply to references, not to a key");
-        return new Request(true, List.of(key), Json.of("key", key, "limit", options.limit), options);
+        return new Request(true, Json.of("key", key, "limit", options.limit), options);
     }
 
     static Request forRefs(Collection<String> given, LockOptions options) {
@@ -27,13 +26,10 @@ record Request(boolean isKey, List<String> names, Json fields, LockOptions optio
         // Limit 1 is a plain lock.
         Integer limit = options.limit != null && options.limit > 1 ? options.limit : null;
         String mode = options.shared || limit != null ? "shared" : "exclusive";
-        var names = new ArrayList<String>();
+        var names = new HashSet<String>();
         var wants = new ArrayList<Json>();
         for (String ref : given) {
-            String name = canonical(Checks.name("each ref", ref));
-            if (!names.contains(name)) {
-                names.add(name);
-            }
+            names.add(canonical(Checks.name("each ref", ref)));
             wants.add(Json.of("ref", ref, "mode", mode, "scope", options.tree ? "tree" : "node"));
         }
         Json fields;
@@ -47,7 +43,7 @@ record Request(boolean isKey, List<String> names, Json fields, LockOptions optio
             fields = Json.of("refs", wants, "any", options.any);
         }
         fields = fields.with("limit", limit, "through", options.through, "also_through", options.alsoThrough);
-        return new Request(false, names, fields, options);
+        return new Request(false, fields, options);
     }
 
     /** Returns the path of an operation, such as "acquire". */

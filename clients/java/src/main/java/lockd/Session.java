@@ -2,19 +2,19 @@ package lockd;
 
 import java.util.List;
 import java.util.Locale;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 
 /** A session's lease, as the client counts it. Keepalives and callers share it, so it takes no lock. */
 final class Session {
-    static final String GONE = "it was broken or taken over, or its session has ended";
+    static final String GONE = "it was broken or released elsewhere, or its session has ended";
     private static final String UNANSWERED = "no keepalive was answered in time";
     private static final long MAX_MARGIN_MS = 2000;
 
     private final String id;
     private final long ttlMs;
     private volatile Runnable onLoss;
-    /** The commands of its former locks have numbers up to this one. */
-    private volatile long usedSeq;
+    private final AtomicLong lastSeq = new AtomicLong();
     private volatile Json toOpen;
     private volatile boolean isRenewed = true;
     private volatile boolean isLossReported;
@@ -41,9 +41,9 @@ final class Session {
      * Opens or reserves a session, and has it renewed. {@code onLoss} runs if the lease or a hold is lost, and must
      * not block. If the call is cancelled, a session may be left to expire, but it holds nothing.
      */
-    static Session open(Cluster cluster, Sender sender, Json settings, Deadline deadline, Cancellation cancellation,
-            Runnable onLoss) throws InterruptedException {
-        Call opening = Call.command("/v1/sessions", settings, deadline).from(sender).until(cancellation);
+    static Session open(Cluster cluster, Json settings, Deadline deadline, Cancellation cancellation, Runnable onLoss)
+            throws InterruptedException {
+        Call opening = Call.command("/v1/sessions", settings, deadline).until(cancellation);
         Cluster.Answer answer = cluster.call(opening);
         Json opened = answer.body();
         long paceMs = Keeper.paceMs(opened.number("ttl_ms"));
@@ -54,7 +54,7 @@ final class Session {
             first.attemptMs = Keeper.attemptMs(paceMs);
             answer = cluster.call(first);
             if (answer.body().objects("alive").isEmpty()) {
-                return open(cluster, sender, settings, deadline, cancellation, onLoss);
+                return open(cluster, settings, deadline, cancellation, onLoss);
             }
         }
         var session = isReserved ? new Session(opened, Clock.now(), settings.with("reserve", null), onLoss)
@@ -72,13 +72,19 @@ final class Session {
         return new Call(Call.Kind.COMMAND, "DELETE", "/v1/sessions/" + id, null, deadline);
     }
 
-    long usedSeq() {
-        return usedSeq;
+    /** Numbers a command, so that the cluster applies it once (rule 12). */
+    long nextSeq() {
+        return lastSeq.incrementAndGet();
     }
 
-    /** Detaches the session from a lock whose commands had numbers up to {@code lastSeq}. */
-    void detach(long lastSeq) {
-        usedSeq = lastSeq;
+    /** Returns {@code fields} as a command after which the cluster refuses late copies of all earlier ones. */
+    Json nextFence(Json fields) {
+        long seq = nextSeq();
+        return fields.with("session", id, "seq", seq, "acked", seq > 1 ? seq - 1 : null);
+    }
+
+    /** Detaches the session from its lock. */
+    void detach() {
         onLoss = () -> { };
     }
 

@@ -7,13 +7,13 @@ import java.net.http.WebSocketHandshakeException;
 import java.nio.channels.UnresolvedAddressException;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 
 /** Sends one request to one node: over a connection of its own, or over a stream if there are many. */
@@ -29,8 +29,6 @@ final class Transport {
     /** So many requests without a pause open a stream, even if they come from one caller. */
     private static final int LONG_SERIES = 32;
     private static final long HTTP_PAUSE_MS = 500;
-    /** With that many streams, no further client gets its own. A program may create a client for each call. */
-    private static final int MAX_STREAMS = 8;
     /** A longer body could make the node close a stream, which others share. */
     private static final int MAX_STREAM_BODY_LENGTH = 64 << 10;
     /** How long a node whose stream has failed is not asked for another. */
@@ -47,8 +45,10 @@ final class Transport {
     private final ThreadPoolExecutor withoutStream;
     /** By {@link #streamKey}. */
     private final Map<List<Object>, CompletableFuture<Stream>> streams = new ConcurrentHashMap<>();
-    private final Sender allClients = Sender.ofAllClients();
     private final WarmUp warmUp = new WarmUp();
+    /** How many requests were sent over HTTP without a pause. */
+    private final AtomicLong seriesLength = new AtomicLong();
+    private volatile long lastHttpAt;
 
     Transport(Connections connections, Nodes nodes, Threads threads, Ticker ticker) {
         this.connections = connections;
@@ -70,21 +70,16 @@ final class Transport {
     /** Returns the body of the answer, or RefusedException. Cancelling the future gives the request up. */
     CompletableFuture<Json> send(Node node, Call call, Long pollMs) {
         boolean isUrgent = call.kind == Call.Kind.PROBE || call.kind == Call.Kind.KEEPALIVE;
-        Sender sender = senderOf(node, call);
-        boolean prefersHttp = !isUrgent && !prefersStream(node, sender);
+        boolean prefersHttp = !isUrgent && !prefersStream(node);
         if (prefersHttp) {
-            noteHttp(node, sender);
+            noteHttp(node);
         }
         boolean isCounted = prefersHttp && free.tryAcquire();
         if (isUrgent || isCounted || isTooLongForStream(call)) {
             return sendAlone(node, call, pollMs, isCounted ? 1 : 0);
         }
         var answer = new CompletableFuture<Json>();
-        if (!mayHaveStream(node, sender)) { // once it is queued, it waits on the stream of all clients
-            askWithoutWaiting(node, call, pollMs == null ? null : 0L, answer);
-            return answer;
-        }
-        sharedStream(node, sender).whenComplete((stream, error) -> {
+        sharedStream(node).whenComplete((stream, error) -> {
             if (stream != null) {
                 stream.send(call, pollMs == null ? 0 : pollMs, answer);
             } else if (!answer.isDone()) {
@@ -98,34 +93,24 @@ final class Transport {
         return call.body != null && call.encodedBody().text().length() > MAX_STREAM_BODY_LENGTH;
     }
 
-    /** A stream has the client id of its handshake. A poll needs none, because its session is open and has the id. */
-    private Sender senderOf(Node node, Call call) {
-        Sender own = Objects.requireNonNullElse(call.sender, allClients);
-        return call.isPoll && !mayHaveStream(node, own) ? allClients : own;
-    }
-
-    private boolean mayHaveStream(Node node, Sender sender) {
-        return sender == allClients || streams.size() < MAX_STREAMS || streams.containsKey(streamKey(node, sender));
-    }
-
     /** An open stream costs far less than HTTP. An occasional request stays with HTTP, which names the leader. */
-    private boolean prefersStream(Node node, Sender sender) {
-        CompletableFuture<Stream> opening = streams.get(streamKey(node, sender));
+    private boolean prefersStream(Node node) {
+        CompletableFuture<Stream> opening = streams.get(streamKey(node));
         boolean isHttpIdle = free.availablePermits() == connectionLimit.get();
-        boolean isHttpDue = isHttpIdle && Clock.now() - sender.lastHttpAt >= HTTP_PAUSE_MS;
+        boolean isHttpDue = isHttpIdle && Clock.now() - lastHttpAt >= HTTP_PAUSE_MS;
         return opening != null && isOpen(opening) && !isHttpDue;
     }
 
     /** Counts a request over HTTP. After a long series, it opens a stream in the background. */
-    private void noteHttp(Node node, Sender sender) {
+    private void noteHttp(Node node) {
         long now = Clock.now();
-        if (now - sender.lastHttpAt >= HTTP_PAUSE_MS) {
-            sender.seriesLength.set(0);
+        if (now - lastHttpAt >= HTTP_PAUSE_MS) {
+            seriesLength.set(0);
         }
-        sender.lastHttpAt = now;
-        long length = sender.seriesLength.incrementAndGet();
-        if (length >= LONG_SERIES && mayHaveStream(node, sender)) {
-            sharedStream(node, sender);
+        lastHttpAt = now;
+        long length = seriesLength.incrementAndGet();
+        if (length >= LONG_SERIES) {
+            sharedStream(node);
         }
     }
 
@@ -145,11 +130,11 @@ final class Transport {
         }
     }
 
-    /** Opens a stream that reports the sessions which have lost something. {@code sender} may be null. */
-    Stream openStream(Node node, Sender sender, Consumer<String> onLoss) throws IOException, InterruptedException {
+    /** Opens a stream that reports the sessions which have lost something. */
+    Stream openStream(Node node, Consumer<String> onLoss) throws IOException, InterruptedException {
         var stream = new Stream(threads, ticker, onLoss);
         try {
-            stream.start(connections.openWebSocket(node, sender, stream));
+            stream.start(connections.openWebSocket(node, stream));
         } catch (IOException e) {
             if (isStreamRefused(e)) {
                 warmUp.skip();
@@ -193,12 +178,12 @@ final class Transport {
     }
 
     /** A stream of an earlier generation gets no further request, and so closes after its last response. */
-    private List<Object> streamKey(Node node, Sender sender) {
-        return List.of(node, sender, connections.generation());
+    private List<Object> streamKey(Node node) {
+        return List.of(node, connections.generation());
     }
 
-    private CompletableFuture<Stream> sharedStream(Node node, Sender sender) {
-        List<Object> key = streamKey(node, sender);
+    private CompletableFuture<Stream> sharedStream(Node node) {
+        List<Object> key = streamKey(node);
         CompletableFuture<Stream> present = streams.get(key);
         if (present != null) {
             return present;
@@ -218,7 +203,7 @@ final class Transport {
                 streams.replace(key, opening, failed);
             }
         });
-        return Threads.complete(opening, threads, () -> openStream(node, sender, session -> { }));
+        return Threads.complete(opening, threads, () -> openStream(node, session -> { }));
     }
 
     /** With a full heap, a future may never complete, or may not run its dependents. */

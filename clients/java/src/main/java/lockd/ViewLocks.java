@@ -104,8 +104,8 @@ final class ViewLocks {
     private static boolean conflicts(LockOptions held, LockOptions wanted) {
         boolean selects = held.where != null || wanted.where != null;
         boolean areShared = !isExclusive(held) && !isExclusive(wanted);
-        boolean mayTakeOver = wanted.runId != null;
-        return !selects && !areShared && !mayTakeOver;
+        boolean isSameRun = wanted.runId != null && wanted.runId.equals(held.runId);
+        return !selects && (isSameRun || !areShared);
     }
 
     private static boolean isExclusive(LockOptions options) {

@@ -42,7 +42,7 @@ final class Watcher {
         long began = Clock.now();
         long generation = cluster.connections().generation();
         Node node = cluster.nodes().own();
-        try (Stream stream = cluster.transport().openStream(node, null, this::lose)) {
+        try (Stream stream = cluster.transport().openStream(node, this::lose)) {
             watch(stream, () -> generation == cluster.connections().generation() && node.equals(cluster.nodes().own()));
         } catch (IOException | RuntimeException | InternalError e) {
             // No lease depends on the stream.
