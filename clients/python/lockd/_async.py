@@ -46,6 +46,21 @@ class AsyncLock(_BaseLock):
         finally:
             self._claim.listeners.discard(listener)
 
+    async def upgrade(self, wait: float | None = None) -> None:
+        """Makes the lock's references exclusive, with new fencing tokens. It waits without end, or for `wait`.
+
+        After Refused, Unavailable or a cancellation, the lock stays held. A key cannot be upgraded.
+        """
+        work, give_up, most = self._plan_upgrade(wait)
+        try:
+            await worker.run_async(work, most, self._core.settings.timeout)
+        except (Error, asyncio.CancelledError):
+            await worker.clean_up_async(give_up)
+            raise
+        except BaseException:
+            worker.start(give_up)
+            raise
+
     async def succeed(self) -> None:
         """Releases the lock and claims a success, as an `async with` statement does if its block ends normally.
 

@@ -2,21 +2,24 @@
 
 from __future__ import annotations
 
+import math
 import os
 import weakref
 from abc import abstractmethod
+from functools import partial
 from typing import Any, Callable, Generic, Sequence, TypeVar
 
 from ._cluster import Cluster
 from ._core import CLOSED, Core
 from ._errors import Error, LockLost
 from ._fork import notice_fork
-from ._options import Request, check_settings, for_key, for_refs
+from ._limits import Limit
+from ._options import Request, check_settings, for_key, for_refs, refuse, seconds
 from ._outcome import SUCCESS, UNCLAIMED, UNKNOWN_ERROR, Outcome, outcome_of
 from ._session import Claim
 from ._test_nodes import TestNode, test_nodes
 from ._uwsgi import guard_forks
-from ._worker import out_of_signals_reach, worker
+from ._worker import Work, out_of_signals_reach, worker
 
 L = TypeVar("L")
 F = TypeVar("F", bound=Callable[..., Any])
@@ -134,8 +137,6 @@ class _BaseClient(Generic[L]):
 
 class _BaseLock:
     run_id: str
-    tokens: dict[str, int]
-    """The fencing token of each name."""
     refs: list[str]
     """The references that were granted, in canonical form and sorted. It is empty for a key."""
     slot: int
@@ -152,7 +153,7 @@ class _BaseLock:
     """An earlier holder's "run_id" and "failure", if it failed, crashed or was broken. `previous` says which."""
 
     def __init__(self, core: Core, claim: Claim) -> None:
-        self.run_id, self.tokens, self.slots = claim.run_id, dict(claim.tokens), dict(claim.slots)
+        self.run_id, self.slots = claim.run_id, dict(claim.slots)
         self.refs = sorted(claim.tokens) if claim.request.kind == "ref" else []
         self.slot = self.slots[min(self.slots)]
         self.labels, self.labels_of = claim.labels[min(self.slots)], claim.labels
@@ -162,6 +163,11 @@ class _BaseLock:
         self._block: dict[None, object] = {}  # the one block that this lock serves
         claim.is_delivered = True
         claim.owner = weakref.ref(self)  # a __del__ would swallow the exception of a signal handler
+
+    @property
+    def tokens(self) -> dict[str, int]:
+        """The fencing token of each name."""
+        return dict(self._claim.tokens)
 
     @property
     def token(self) -> int:
@@ -179,6 +185,16 @@ class _BaseLock:
     @property
     def _is_own(self) -> bool:
         return self._core.pid == os.getpid()
+
+    def _plan_upgrade(self, wait: float | None) -> tuple[Work[None], Work[None], float]:
+        """Returns the work of an upgrade, the work that gives it up, and its wait."""
+        core, claim, session = self._core, self._claim, self._claim.session
+        most = math.inf if wait is None else seconds("wait", wait)
+        if not self.refs or not session:
+            refuse("the name of an upgrade", "a reference", min(claim.tokens))
+        self.check()
+        limit = Limit(core.settings.timeout, core.settings.stall, most)
+        return partial(session.upgrade, claim, limit, most), partial(core.give_up_upgrade, claim, limit), most
 
     def _belongs_to(self, block: object) -> bool:
         """Gives the lock to `block` unless another one has had it. It is atomic, and may be repeated."""

@@ -37,6 +37,18 @@ class Lock(_BaseLock):
         finally:
             self._claim.listeners.discard(listener)
 
+    def upgrade(self, wait: float | None = None) -> None:
+        """Makes the lock's references exclusive, with new fencing tokens. It waits without end, or for `wait`.
+
+        After Refused, Unavailable or the exception of a signal handler, the lock stays held. A key cannot be upgraded.
+        """
+        work, give_up, most = self._plan_upgrade(wait)
+        try:
+            worker.run(work, most, self._core.settings.timeout)
+        except BaseException:
+            worker.clean_up(give_up)
+            raise
+
     def succeed(self) -> None:
         """Releases the lock and claims a success, as a `with` statement does if its block ends normally.
 

@@ -228,6 +228,12 @@ class Core:
             claim.limit.abort(Error("the call was interrupted"))
             await settle(self._end(claim, True), timeout=WITHDRAW_WAIT)
 
+    async def give_up_upgrade(self, claim: Claim, limit: Limit) -> None:
+        """Undoes the call of `upgrade` that has `limit`, however far it has come."""
+        limit.abort(Error("the call was interrupted"))
+        if claim.upgrading and claim.limit is limit and self.life is worker.life:
+            await settle(claim.upgrading, timeout=WITHDRAW_WAIT)
+
     def _release_limit(self) -> Limit:
         return Limit(min(RELEASE_WAIT, self.settings.timeout), self.settings.stall)
 
@@ -244,6 +250,9 @@ class Core:
         if session.acquires and not claim.tokens:
             await sleep(0)  # an aborted acquire finishes its seq first
         try:
+            if claim.upgrading:  # the release needs the final tokens
+                claim.limit.abort(Retry())
+                await settle(claim.upgrading)
             if claim.call and not claim.tokens and all(c.is_released and not c.tokens for c in session.claims):
                 self._close_session(session)  # cheaper than one withdrawal for each
             if session.closing:

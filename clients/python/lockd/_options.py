@@ -182,6 +182,13 @@ def new_request(kind: str, names: tuple[str, ...], fields: dict[str, Any], wait:
                    "" if run_id in (None, "") else text("run_id", run_id), flag("latest", latest))
 
 
+def for_upgrade(held: Request, refs: Collection[str]) -> dict[str, Any]:
+    """Returns the fields of an acquire that makes `refs` exclusive. A strengthened hold gets them anew."""
+    scope = "tree" if held.is_tree else "node"
+    kept = {field: held.fields.get(field) for field in ("reason", "through", "also_through", "outer_run_id")}
+    return {**kept, "refs": [{"ref": ref, "scope": scope} for ref in refs]}
+
+
 def failure_of(error: object) -> str:
     """Returns what the cluster is told: a text, or the type of an exception, whose message may contain a secret."""
     told = error if isinstance(error, str) else "" if error is None else type(error).__name__

@@ -14,9 +14,9 @@ from typing import Any, Callable, Collection
 from ._calls import Answer, Call, Caller
 from ._cluster import now
 from ._errors import Error, LockLost, Refused
-from ._limits import ATTEMPT, Limit, Retry
+from ._limits import ATTEMPT, Limit, Overdue, Retry
 from ._loop import sleep
-from ._options import Request, Settings, duration
+from ._options import MAX_WAIT, Request, Settings, duration, for_upgrade
 from ._outcome import CANCELLED, SUCCESS, UNCLAIMED, Outcome
 from ._query import read_all
 from ._seqs import Seqs
@@ -42,7 +42,7 @@ class Claim:
     """
 
     session: Session | None = None
-    call: Call | None = None  # the acquire, from when it is sent until it is refused
+    call: Call | None = None  # the latest acquire, from when it is sent until it is refused
     previous: dict[str, str] | None = None
     previous_failure: dict[str, str] | None = None
     outcome: Outcome | None = None
@@ -52,6 +52,7 @@ class Claim:
     why_lost = ""
     is_entered = False  # by a `with` statement
     owner: Callable[[], object] | None = None  # a weak reference to the program's lock object
+    upgrading: asyncio.Task[None] | None = None  # until it is done, the cluster may have newer tokens
     ending: asyncio.Task[None] | None = None
 
     def __init__(self, request: Request, limit: Limit, thread: threading.Thread) -> None:
@@ -338,6 +339,60 @@ class Session:
             claim.why_lost = claim.why_lost or TAKEN
         for give in claim.tokens.items() if len(claim.tokens) > 1 else ():  # a release is all or nothing
             await self._give_back(claim, [give])
+
+    async def upgrade(self, claim: Claim, limit: Limit, wait: float) -> None:
+        """Makes the references of a claim exclusive. After a failure, `claim.upgrading` withdraws the request."""
+        if claim.why_not_held():
+            raise claim.loss()
+        if claim.upgrading and not claim.upgrading.done():
+            raise Error("another upgrade of this lock is in progress")
+        claim.limit = limit
+        attempt = worker.spawn(self._try_upgrade(claim, limit, wait))
+        claim.upgrading = worker.spawn(self._withdraw_if_failed(claim, attempt))
+        error = await attempt
+        if claim.why_not_held():
+            raise claim.loss()
+        if error:
+            raise error
+
+    async def _try_upgrade(self, claim: Claim, limit: Limit, wait: float) -> Error | None:
+        async def ask(seconds: float) -> dict[str, Any]:
+            body = {**for_upgrade(claim.request, claim.tokens), "run_id": claim.run_id, "wait": duration(seconds)}
+            claim.call = Call("POST", "/v1/locks/acquire", limit, body)
+            try:
+                return await self.command(claim.call)
+            finally:
+                limit.queued_at = None
+
+        try:
+            try:
+                answer = await ask(min(wait, MAX_WAIT))
+            except Overdue:  # a try gets the refusal that the cluster is late with
+                limit.error = None
+                answer = await ask(0)
+            await self._accept_tokens(claim, answer["locks"], limit)
+        except Error as error:
+            return error
+        return None
+
+    async def _withdraw_if_failed(self, claim: Claim, attempt: asyncio.Task[Error | None]) -> None:
+        if not await attempt:
+            return
+        try:
+            await self._leave_queue(claim, min(claim.tokens))
+            run = await self._read_run(claim.run_id, self._cleanup_limit())  # the grant may have come first
+            own = [hold for hold in run["holds"] if hold.get("session") == self.id and hold.get("ref") in claim.tokens]
+            await self._accept_tokens(claim, own, self._cleanup_limit())
+        except Error as error:
+            self.end(f"the result of an upgrade is unknown: {error}")
+
+    async def _accept_tokens(self, claim: Claim, holds: list[dict[str, Any]], limit: Limit) -> None:
+        """Asks for losses first, because the cluster also grants an upgrade whose shared hold is gone."""
+        kept = await self._send_keepalive(limit)
+        self.note_losses(kept.body)
+        if self._auditor:
+            await settle(self._auditor)
+        claim.tokens = {**claim.tokens, **{hold["ref"]: hold["token"] for hold in holds}}
 
     async def _leave_queue(self, claim: Claim, name: str) -> None:
         """Withdraws the claim's request for a reference, and makes the cluster refuse late copies. Holds stay."""
