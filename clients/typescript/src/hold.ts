@@ -1,11 +1,13 @@
 // No two locks use a session at once. Closing it ends the hold, the waiting request and any late copy of it.
-import { Cancellation } from "./cancellation.js";
-import { inForeground, now } from "./clock.js";
-import type { Cluster } from "./cluster.js";
+import { Cancellation, forwardAbort } from "./cancellation.js";
+import { inForeground, now, waitAtMost } from "./clock.js";
+import { type CallOptions, type Cluster, duration } from "./cluster.js";
 import { Deadline } from "./deadline.js";
-import { LockdError, LockLost, Refused } from "./errors.js";
+import { isRefused, LockdError, LockLost, Refused } from "./errors.js";
+import { readRun } from "./holders.js";
 import type { IdleSessions } from "./idle.js";
 import type { Json } from "./json.js";
+import { MAX_WAIT_MS, type UpgradeOptions } from "./options.js";
 import { failureText, sendRelease, typeOf } from "./release.js";
 import { closeSession, type Session } from "./session.js";
 import { clearTimeout, setTimeout, sleep } from "./timers.js";
@@ -15,6 +17,8 @@ import { watchLock } from "./watch.js";
 const RELEASE_WAIT_MS = 5000;
 /** How long after its wait the cluster refuses a request, unless a new leader has begun the wait again. */
 const WAIT_SLACK_MS = 1000;
+/** How long a failed upgrade waits until it has left the queue. */
+const WITHDRAW_WAIT_MS = 1000;
 const UNCLAIMED = "released without a claim of success";
 
 /** clients/DESIGN.md has the table of phases and events. */
@@ -79,6 +83,8 @@ export class Hold {
   #fields: Json = {};
   /** It resolves when the phase is "done", or earlier if the release continues in the background. */
   #ended = Promise.resolve();
+  /** While it is set, the cluster may have newer tokens. It never rejects. */
+  #upgrading?: Promise<void>;
   #block?: Promise<void>;
   #onBlockLeft?: () => void;
 
@@ -255,6 +261,61 @@ export class Hold {
     this.#unwatch = watchLock(this.#cluster, this.#session.id, this);
   }
 
+  async upgrade({ waitMs = Infinity, signal }: UpgradeOptions): Promise<void> {
+    if (this.stopError) throw this.stopError;
+    if (this.#upgrading) throw new LockdError("another upgrade of this lock is in progress");
+    this.mayReuse = false; // only closing the session frees a hold whose token is unknown
+    const cancel = new Cancellation();
+    const stopForwarding = signal ? forwardAbort(signal, cancel) : undefined;
+    const stopListening = this.#stopped.onAbort(() => cancel.abort(this.stopError));
+    const attempt = this.#tryUpgrade(waitMs, cancel);
+    const upgrading = attempt.catch(() => this.#withdrawUpgrade()).then(() => {
+      this.#upgrading = undefined;
+    });
+    this.#upgrading = upgrading;
+    await Promise.allSettled([attempt]);
+    stopForwarding?.();
+    stopListening();
+    await waitAtMost(WITHDRAW_WAIT_MS, upgrading);
+    if (this.stopError) throw this.stopError; // it says more than the result of the request
+    return attempt;
+  }
+
+  async #tryUpgrade(waitMs: number, signal: Cancellation): Promise<void> {
+    const deadline = new Deadline(this.#timeoutMs, waitMs);
+    const { scope } = this.#names.refs?.[0] ?? this.#names;
+    const refs = [...this.tokens.keys()].map((ref) => ({ ref, scope }));
+    // A strengthened hold gets these anew.
+    const { reason, through, also_through, outer_run_id }: Json = { ...this.#names, ...this.#fields };
+    const fields = { refs, reason, through, also_through, outer_run_id, wait: duration(Math.min(waitMs, MAX_WAIT_MS)) };
+    const answer = await this.#ask(fields, now() + waitMs, deadline, signal);
+    await this.#acceptTokens(answer.locks, { deadline, signal });
+  }
+
+  /** It never rejects. */
+  async #withdrawUpgrade(): Promise<void> {
+    const options = { deadline: new Deadline(this.#session.ttlMs) }; // a longer outage costs the lock anyway
+    const [ref] = this.tokens.keys();
+    const body = { ref, run_id: this.runId, withdraw: true, ...this.#session.nextFence() };
+    try {
+      await this.#cluster.call("POST", "/v1/locks/release", body, options).catch((error) => {
+        if (!isRefused(error, "not_held")) throw error;
+      });
+      const holds = await readRun(this.#cluster, this.runId, options); // the grant may have come first
+      await this.#acceptTokens(holds.filter((hold) => hold.session === this.#session.id), options);
+    } catch (error) {
+      this.lose(`the result of an upgrade is unknown: ${(error as Error).message}`);
+    }
+  }
+
+  /** Asks for losses first, because the cluster also grants an upgrade whose shared hold is gone. */
+  async #acceptTokens(holds: Json[], options: CallOptions): Promise<void> {
+    const path = `/v1/sessions/${this.#session.id}/keepalive`;
+    const { body } = await this.#cluster.call("POST", path, undefined, { ...options, isCommand: false });
+    if (body.lost) return this.lose();
+    for (const { ref, token } of holds) this.tokens.set(ref, token);
+  }
+
   /** It does nothing once the release has begun, whose answer tells whether the lock was held. */
   lose(why?: string): void {
     this.#session.hasLease(); // a pause of this process is the better explanation
@@ -319,6 +380,7 @@ export class Hold {
 
   /** Releases the lock, and closes its session or leaves that to the next lock. It never rejects. */
   async #giveBack(outcome: Outcome, onProgress?: () => void): Promise<void> {
+    if (this.#upgrading) await this.#upgrading; // the release needs the final tokens
     const keepsSession = this.mayReuse && !this.#loss;
     let isHandedOn = false;
     try {

@@ -60,6 +60,18 @@ function statePath(kind: "ref" | "key", name: string): string {
   return `/v1/${kind === "key" ? "keys" : "locks"}?${new URLSearchParams({ [kind]: name, limit: `${PAGE_SIZE}` })}`;
 }
 
+/** @internal Returns the holds of a run, in any session. */
+export async function readRun(cluster: Cluster, runId: string, options: CallOptions): Promise<Json[]> {
+  const query = new URLSearchParams({ run_id: runId, limit: `${PAGE_SIZE}` });
+  const holds: Json[] = [];
+  for (;;) {
+    const { body } = await cluster.call("GET", `/v1/runs?${query}`, undefined, { ...options, isCommand: false });
+    holds.push(...body.holds);
+    if (!body.next) return holds;
+    query.set("after", body.next);
+  }
+}
+
 /** @internal */
 export async function readHolders(
   cluster: Cluster, kind: "ref" | "key", name: string, options: CallOptions,

@@ -12,5 +12,5 @@ export { LockdError, LockLost, Refused, Unavailable } from "./errors.js";
 export type { Freeze } from "./freezes.js";
 export type { Holder } from "./holders.js";
 export type { Lock } from "./lock.js";
-export type { ClientOptions, KeyOptions, LockOptions, QueryOptions } from "./options.js";
+export type { ClientOptions, KeyOptions, LockOptions, QueryOptions, UpgradeOptions } from "./options.js";
 export { startTestNode, type TestNode } from "./testing.js";

@@ -1,6 +1,8 @@
 // What a program gets of a hold. The package keeps no reference to it, so it can tell when the program has none.
+import { inForeground } from "./clock.js";
 import { LockdError } from "./errors.js";
 import type { Hold } from "./hold.js";
+import { checkOptions, refuse, type UpgradeOptions } from "./options.js";
 
 /**
  * `await using` reads Symbol.asyncDispose before its block, and so does a program that calls the method
@@ -66,6 +68,16 @@ export class Lock {
     if (!error) return;
     this.#hasThrown = true;
     throw error;
+  }
+
+  /**
+   * Makes the lock's references exclusive, with new fencing tokens. If it rejects with Refused, Unavailable or the
+   * reason of options.signal, the lock stays held. A key cannot be upgraded.
+   */
+  async upgrade(options: UpgradeOptions = {}): Promise<void> {
+    checkOptions("upgrade", options);
+    if (this.refs.length === 0) refuse(`the name of an upgrade must be a reference, not the key ${this.#hold.names}`);
+    await inForeground(this.#hold.upgrade(options));
   }
 
   /**

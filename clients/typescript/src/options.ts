@@ -89,6 +89,8 @@ export interface KeyOptions extends AcquireOptions {
   limit?: number;
 }
 
+export type UpgradeOptions = Pick<AcquireOptions, "waitMs" | "signal">;
+
 export interface QueryOptions {
   /** Cancels the query. */
   signal?: AbortSignal;
@@ -156,14 +158,16 @@ const lock: Rules<LockOptions> = {
 
 const lockKey: Rules<KeyOptions> = { ...acquire, limit: count(MAX_LIMIT) };
 
-export type Call = "new Client" | "lock" | "lockKey" | "holders" | "keyHolders";
+const upgrade: Rules<UpgradeOptions> = { ...query, waitMs: acquire.waitMs };
+
+export type Call = "new Client" | "lock" | "lockKey" | "upgrade" | "holders" | "keyHolders";
 
 const CALLS: Record<string, Record<string, Rule>> = {
-  "new Client": client, lock, lockKey, holders: query, keyHolders: query,
+  "new Client": client, lock, lockKey, upgrade, holders: query, keyHolders: query,
 };
 
-/** Throws what the cluster answers to a bad value, so that one catch serves both. */
-function refuse(detail: string): never {
+/** @internal Throws what the cluster answers to a bad value, so that one catch serves both. */
+export function refuse(detail: string): never {
   const [code, title] = ["invalid_request", "The request is malformed"];
   const type = `urn:lockd:problem:${code}`;
   throw new Refused({ type, title, status: 400, detail, code, retryable: false, applied: "no" });
