@@ -1,5 +1,7 @@
 package lockd;
 
+import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -128,6 +130,28 @@ public final class HeldLock implements AutoCloseable {
      */
     public Optional<Previous> previousFailure() {
         return previous("previous_failure", "failure");
+    }
+
+    /**
+     * Is {@link #upgrade(Duration)} without a limit.
+     *
+     * @throws InterruptedException if the thread is interrupted while it waits
+     */
+    public void upgrade() throws InterruptedException {
+        upgrade(ChronoUnit.FOREVER.getDuration());
+    }
+
+    /**
+     * Makes the lock's references exclusive, with new fencing tokens. After {@link RefusedException},
+     * {@link UnavailableException} or an interrupt, the lock stays held. A key cannot be upgraded.
+     *
+     * @param maxWait how long to wait for the other holders; zero only tries
+     * @throws InterruptedException if the thread is interrupted while it waits
+     */
+    public void upgrade(Duration maxWait) throws InterruptedException {
+        Checks.require(!hold.request().isKey(), "the name of an upgrade must be a reference, not a key");
+        hold.users().noteUse();
+        hold.upgrade(Checks.millis("maxWait", maxWait, 0, Clock.FOREVER));
     }
 
     /**

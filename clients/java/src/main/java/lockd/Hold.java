@@ -1,5 +1,6 @@
 package lockd;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
@@ -33,6 +34,7 @@ final class Hold {
     private final Cluster cluster;
     private final Request request;
     private final String runId;
+    private final long timeoutMs;
     private final Users users;
     private final Cancellation cancellation = new Cancellation();
     private final Loss loss = new Loss(cancellation);
@@ -43,6 +45,8 @@ final class Hold {
     private volatile Session session;
     /** Is empty until the phase is HELD. */
     private volatile List<Json> grants = List.of();
+    /** The latest one, or null. */
+    private volatile Upgrade upgrade;
     /** Changes only under the monitor. */
     private volatile Phase phase = Phase.WAITING;
     /** Is decided on entering RELEASE_PENDING. Its first value loads the class, which a full heap would prevent. */
@@ -58,6 +62,7 @@ final class Hold {
     Hold(Cluster cluster, Request request, long timeoutMs, Users users, IdleSessions idle) {
         this.cluster = cluster;
         this.request = request;
+        this.timeoutMs = timeoutMs;
         this.users = users;
         release = new Release(this, timeoutMs, idle);
         holder = users.owner();
@@ -92,7 +97,7 @@ final class Hold {
         return grants;
     }
 
-    /** Stops the acquire after a loss. */
+    /** Stops the acquire or the upgrade after a loss. */
     Cancellation cancellation() {
         return cancellation;
     }
@@ -159,6 +164,37 @@ final class Hold {
             grants = granted;
             phase = Phase.HELD;
             cluster.watcher().add(this);
+        }
+    }
+
+    void upgrade(long waitMs) throws InterruptedException {
+        var next = new Upgrade(this);
+        synchronized (this) {
+            check();
+            if (upgrade != null && !upgrade.settled().isDone()) {
+                throw new LockdException("another upgrade of this lock is in progress");
+            }
+            setReusable(false); // only closing the session frees a hold whose token is unknown
+            upgrade = next;
+        }
+        next.run(waitMs, timeoutMs);
+    }
+
+    /** Takes the tokens of those {@code holds} that have the name of a grant. */
+    void updateTokens(List<Json> holds) {
+        var updated = new ArrayList<>(grants);
+        for (Json hold : holds) {
+            updated.replaceAll(grant -> grant.text("ref").equals(hold.text("ref"))
+                    ? grant.with("token", hold.number("token")) : grant);
+        }
+        grants = updated;
+    }
+
+    /** Returns when the tokens are final, as a release needs them, or have been unknown for a TTL. */
+    void stopUpgrade() throws InterruptedException {
+        if (upgrade != null) {
+            cancellation.cancel(() -> new LockLostException("the lock was released"));
+            Threads.await(upgrade.settled(), session.ttlMs());
         }
     }
 

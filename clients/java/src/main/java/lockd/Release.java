@@ -79,6 +79,7 @@ final class Release {
     private void giveBack(Outcome outcome, String failure) throws InterruptedException {
         boolean needsClose = true;
         try {
+            hold.stopUpgrade();
             if (outcome != Outcome.NEVER_DELIVERED) {
                 Call call = begun != null ? begun : newCall(outcome, failure);
                 begun = null;

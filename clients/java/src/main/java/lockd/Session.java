@@ -67,6 +67,10 @@ final class Session {
         return id;
     }
 
+    long ttlMs() {
+        return ttlMs;
+    }
+
     /** Returns the call that ends the session with its holds, its waiting request and any late copy of that. */
     Call closing(Deadline deadline) {
         return new Call(Call.Kind.COMMAND, "DELETE", "/v1/sessions/" + id, null, deadline);
