@@ -443,7 +443,8 @@ class Session:
                  for name, token in holds]
         body: dict[str, Any] = gives[0] if len(gives) == 1 else {"refs": gives}
         report = claim.report()
-        body.update(run_id=claim.run_id, failure=report.failure, unfinished=not report.is_finished)
+        body.update(run_id=claim.run_id, success=report is SUCCESS, failure=report.failure,
+                    unfinished=not report.is_finished)
         gives_up = 0 if claim.tokens else claim.acquire_seq()
         limit, failure = self._cleanup_limit(), None
         while not self._has_expired():

@@ -417,6 +417,7 @@ export class Hold {
       run_id: this.runId,
       session: this.#session.id,
       seq: this.#session.nextSeq(),
+      success: kind === "success" ? true : undefined,
       failure,
       unfinished: kind === "unfinished" ? true : undefined,
       ...(gives.length === 1 ? gives[0] : { refs: gives }),

@@ -104,7 +104,7 @@ final class Release {
         Json names = gives.size() == 1 ? gives.get(0) : Json.of("refs", gives);
         return names.with("run_id", hold.runId(), "session", hold.session().id(), "seq", seq,
                 "close", !mayReuse, "failure", failure == null ? null : oneLine(failure),
-                "unfinished", outcome == Outcome.CANCELLED);
+                "success", outcome == Outcome.SUCCESS, "unfinished", outcome == Outcome.CANCELLED);
     }
 
     private Call newCall(Outcome outcome, String failure) {
