@@ -66,8 +66,7 @@ async def read_all(caller: Caller, limit: Limit, path: str, items: str, query: d
 
 async def read_holders(caller: Caller, limit: Limit, kind: str, name: str) -> list[Holder]:
     state = await read_all(caller, limit, "/v1/keys" if kind == "key" else "/v1/locks", "holders", {kind: name})
-    # A node of 0.9.0 also lists a freeze as a false hold.
-    holds = [*state["holders"], *(above for above in state.get("covered_by", []) if not above.get("freeze"))]
+    holds = [*state["holders"], *state.get("covered_by", [])]
     # A hold without a run is a lock delay or the rest of a min_hold.
     holders = [Holder(hold.get("ref", state[kind]), hold) for hold in holds if hold.get("run_id")]
     return holders + [freeze_as_holder(freeze) for freeze in state.get("freezes", [])]

@@ -86,7 +86,6 @@ export async function readHolders(
     holds.push(...page.holders);
   }
   // A hold without a run has ended, and only keeps the name closed.
-  // Nodes of 0.9.0 also list each freeze as a hold with `freeze` set.
-  const held = [...holds, ...above].filter((hold) => hold.run_id && !hold.freeze);
+  const held = [...holds, ...above].filter((hold) => hold.run_id);
   return [...held.map((hold) => holderOf(hold.ref ?? page[kind], hold)), ...freezes.map(freezeAsHolder)];
 }

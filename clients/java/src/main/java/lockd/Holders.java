@@ -33,8 +33,8 @@ final class Holders {
             holds.addAll(page.objects("holders"));
         }
         holds.addAll(first.objects("covered_by"));
-        // A hold without a run has ended, and only blocks the name. A node of 0.9.0 also lists a freeze as a hold.
-        Stream<Holder> runs = holds.stream().filter(hold -> !hold.text("run_id").isEmpty() && !hold.flag("freeze"))
+        // A hold without a run has ended, and only blocks the name.
+        Stream<Holder> runs = holds.stream().filter(hold -> !hold.text("run_id").isEmpty())
                 .map(hold -> new Holder(hold.has("ref") ? hold.text("ref") : first.text(isKey ? "key" : "ref"), hold));
         return Stream.concat(runs, first.objects("freezes").stream().map(Holder::ofFreeze)).toList();
     }
