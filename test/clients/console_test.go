@@ -20,6 +20,8 @@ type options map[string]any
 //	start    does that Count times at once, in the background: "started"
 //	join     waits for those, and counts the first words of their results: "held=2 refused=1"
 //	check    asks Lock for its token: "valid TOKEN"
+//	upgrade  makes Lock exclusive, with the wait in Options: "held TOKEN"
+//	         With Count, it does that in the background, like start: "started"
 //	refs     asks Lock for its slot, references and their slots: "slot 1 of a=1 b=0"
 //	enter    runs a block under Lock, which prints "inside" first, and claims a success only in Python: "released"
 //	release  releases Lock without a claim of success: "released"
@@ -38,7 +40,7 @@ type options map[string]any
 //	block    holds the GIL or the event loop for Count seconds: "blocked"
 //
 // An error is "refused CODE", "removed", "invalid", "unavailable", "lost" or "failed", and then its message.
-// SIGINT makes lock respond "cancelled". The program exits normally at the end of its input.
+// SIGINT makes lock and upgrade respond "cancelled". The program exits normally at the end of its input.
 type step struct {
 	Do string
 	// Client names a client. The first step that uses it creates it with Config. Its "ttl" is longTTL unless it is

@@ -32,18 +32,22 @@ func keepsDuplicateProcessesApart(x *trial) {
 	third.want("held 3 0 -")
 }
 
-// preventsOrReportsTakeover also holds at level 5, where a duplicate takes the hold over.
-func preventsOrReportsTakeover(x *trial) {
-	first := x.hold(job{Run: "task"})
-	switch line := x.start(job{Run: "task", Wait: new(0.0)}).next(); line {
-	case "refused occupied":
-		first.tell("release").want("released")
-	case "held 2 0 -":
-		first.want("lost")
-		first.tell("release").want("lost")
-		x.await(1, 0)
-	default:
-		x.Errorf("the duplicate says %q", line)
+// keepsThreadsOfOneRunApart has a pool of workers that share a client, and all get the same task.
+func keepsThreadsOfOneRunApart(x *trial) {
+	for _, limit := range []int{0, 1} { // a reference, and a key
+		d := x.start(job{Workers: 3, Run: "task-7", Limit: limit, Wait: new(20.0)})
+		steps := 0
+		for line := d.next(); line != "released"; line = d.next() {
+			token, isStart := strings.CutPrefix(line, "in ")
+			if !isStart {
+				x.Fatalf("the driver says %q between two steps", line)
+			}
+			d.want("out " + token)
+			steps++
+			if steps == 30 {
+				d.tell("stop")
+			}
+		}
 	}
 }
 
@@ -60,17 +64,21 @@ func (x *trial) awaitWaiters(isKey bool, waiters int) {
 	})
 }
 
-// sparesOriginal gives up duplicates in each way, in the original's process and in another one.
+// sparesOriginal gives up duplicates in each way, in the original's client, in its process and in another one.
 func sparesOriginal(x *trial) {
 	original := x.console()
-	for i, d := range []*driver{original, x.console()} {
-		kept := step{Do: "lock", Client: "duplicate", Lock: "kept", Names: []any{fmt.Sprint("kept", i)}}
+	for i, duplicate := range []struct {
+		d      *driver
+		client string
+	}{{original, ""}, {original, "duplicate"}, {x.console(), "duplicate"}} {
+		d := duplicate.d
+		kept := step{Do: "lock", Client: duplicate.client, Lock: "kept", Names: []any{fmt.Sprint("kept", i)}}
 		d.do(kept).want("held .*") // so that a shared session stays
 		for _, isKey := range []bool{false, true} {
-			x.Logf("in process %d, as a key: %t", i, isKey)
+			x.Logf("duplicate %d, as a key: %t", i, isKey)
 			task := step{Do: "lock", Lock: "original", Key: isKey, Options: options{"run_id": "task"}}
 			original.do(task).want("held .*")
-			task.Client, task.Lock = "duplicate", "duplicate"
+			task.Client, task.Lock = duplicate.client, "duplicate"
 			for _, wait := range []float64{0, 0.2} {
 				timed := task
 				timed.Options = options{"run_id": "task", "wait": wait}
@@ -82,7 +90,7 @@ func sparesOriginal(x *trial) {
 			d.want("cancelled")
 			x.awaitWaiters(isKey, 0)
 
-			task.Do, task.Client, task.Count = "start", fmt.Sprint("closed", isKey), 1
+			task.Do, task.Client, task.Count = "start", fmt.Sprint("closed", i, isKey), 1
 			d.do(task).want("started")
 			x.awaitWaiters(isKey, 1)
 			d.do(step{Do: "close", Client: task.Client}).want("closed")
@@ -100,14 +108,14 @@ func sparesOriginal(x *trial) {
 func keepsClientObjectsApart(x *trial) {
 	const clients = 48
 	d, gate := x.console(), x.occupy(name)
-	lock := func(owner, ref int, isShared bool) *driver {
+	lock := func(owner, ref int) *driver {
 		return d.do(step{
-			Do: "lock", Client: fmt.Sprint(owner), Lock: fmt.Sprint(owner, ref, isShared),
-			Names: []any{fmt.Sprint("task/", ref)}, Options: options{"run_id": "task", "wait": 0, "shared": isShared},
+			Do: "lock", Client: fmt.Sprint(owner), Lock: fmt.Sprint(owner, ref),
+			Names: []any{fmt.Sprint("task/", ref)}, Options: options{"run_id": "task", "wait": 0, "shared": true},
 		})
 	}
 	for i := range clients {
-		lock(i, i, true).want("held .*")
+		lock(i, i).want("held .*")
 	}
 	for i := range clients {
 		reader := step{Do: "start", Client: fmt.Sprint(i), Count: 1, Options: options{"shared": true}}
@@ -116,16 +124,16 @@ func keepsClientObjectsApart(x *trial) {
 	}
 	x.await(1, clients)
 	for i := range clients {
-		lock(i, i, false).want("held .*")
-		lock((i+1)%clients, i, true).want(sameRun)
+		d.do(step{Do: "upgrade", Lock: fmt.Sprint(i, i)}).want("held .*")
+		lock((i+1)%clients, i).want(sameRun)
 	}
 	x.must(gate.Release(x.Context()))
 	d.do(step{Do: "join"}).want(fmt.Sprint("held=", clients))
 }
 
-// continuesInNewSession ends the lease for the holder alone: a proxy drops its keepalives, and the test sends others.
+// waitsForFormerSession ends the lease for the holder alone: a proxy drops its keepalives, and the test sends others.
 // The proxy also keeps the client from releasing the old hold.
-func continuesInNewSession(x *trial) {
+func waitsForFormerSession(x *trial) {
 	var dropsKeepalives atomic.Bool
 	x.useProxy(func(node http.Handler, w http.ResponseWriter, r *http.Request) {
 		isRelease := r.Method == http.MethodDelete || strings.HasSuffix(r.URL.Path, "/release")
@@ -146,6 +154,9 @@ func continuesInNewSession(x *trial) {
 	})
 	dropsKeepalives.Store(false)
 	task.Lock, task.Options["wait"] = "new", 0
+	d.do(task).want(sameRun) // the work under the old lock may not have stopped yet
+	_, err := x.admin.SessionClose(x.Context(), session)
+	x.must(err)
 	d.do(task).want("held 2")
 }
 

@@ -199,9 +199,9 @@ func passesOnLevelRefusal(x *trial) {
 	for field, with := range map[string]options{
 		"outer_run_id": {"outer_run_id": "deploy"}, "limit": {"limit": 2}, "until_success": untilSuccess,
 	} {
-		detail := field + " needs level 6, and the cluster is at level 5; finish the upgrade"
+		detail := field + " needs level 7, and the cluster is at level 6; finish the upgrade"
 		problem := api.NewProblem(api.CodeInvalidRequest, detail)
-		problem.Level, problem.Field = 6, field
+		problem.Level, problem.Field = 7, field
 		refusal.Store(problem)
 		d.do(step{Do: "lock", Options: with}).want("refused invalid_request .*" + detail + ".*")
 		x.await(0, 0)

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"regexp"
 	"strings"
 	"sync/atomic"
@@ -55,28 +54,25 @@ type claim struct {
 	isShared bool // the rival
 }
 
-// overlaps are two requests of one run. "@" stands for a prefix that no other case has.
+// overlaps are two requests of one run that clash. "@" stands for a prefix that no other case has.
 var overlaps = []struct {
 	name          string
 	isKey         bool
 	first, second claim
-	// isAbandoned adds the case to knowsLossesOfAbandonedRequests.
-	isAbandoned bool
 }{
 	{name: "again", first: exclusive("@"), second: exclusive("@")},
 	{name: "shared twice", first: shared("@"), second: shared("@")},
-	{name: "upgrade", isAbandoned: true, first: shared("@"), second: exclusive("@")},
+	{name: "stronger mode", first: shared("@"), second: exclusive("@")},
 	{name: "weaker mode", first: exclusive("@"), second: shared("@")},
 	{name: "wider scope", first: exclusive("@"), second: tree("@")},
 	{name: "narrower scope", first: tree("@"), second: exclusive("@")},
 	{name: "below its tree", first: tree("@"), second: exclusive("@/below")},
 	{name: "one of several", first: exclusive("@/a", "@/b"), second: exclusive("@/a")},
-	{name: "several with one", isAbandoned: true, first: exclusive("@/a"), second: exclusive("@/a", "@/b")},
+	{name: "several with one", first: exclusive("@/a"), second: exclusive("@/a", "@/b")},
 	{name: "other slashes", first: exclusive("@/a"), second: exclusive("/@//a/")},
-	{name: "other Unicode", isAbandoned: true, first: exclusive("@/caf\u00e9"), second: exclusive("@/cafe\u0301")},
-	{name: "refused", first: exclusive("@"), second: claim{names: []string{"@", "busy"}, options: options{"wait": 0}}},
-	{name: "given up", first: exclusive("@"), second: claim{names: []string{"@", "busy"}, options: options{"wait": 0.05}}},
-	{name: "key", isAbandoned: true, isKey: true, first: exclusive("@"), second: exclusive("@")},
+	{name: "other Unicode", first: exclusive("@/caf\u00e9"), second: exclusive("@/cafe\u0301")},
+	{name: "above its name", first: exclusive("@/below"), second: tree("@")},
+	{name: "key", isKey: true, first: exclusive("@"), second: exclusive("@")},
 }
 
 func exclusive(names ...string) claim { return claim{names: names, rival: names[0], isShared: true} }
@@ -87,88 +83,73 @@ func tree(ref string) claim {
 	return claim{names: []string{ref}, options: options{"tree": true}, rival: ref + "/below", isShared: true}
 }
 
-// knowsOwnLosses has no stream, so only a keepalive could tell the driver of a loss, and the checks come sooner.
-func knowsOwnLosses(x *trial) {
-	x.useProxy(withoutStream)
-	x.occupy("busy")
+// refusesClashesOfOneRun also wants the run to get another name meanwhile, and the second lock after the first.
+func refusesClashesOfOneRun(x *trial) {
 	d := x.console()
 	for i, overlap := range overlaps {
-		for j, way := range []struct {
-			client string
-			last   step
-		}{
-			{"one", step{Do: "release", Lock: "second"}},
-			{"one", step{Do: "release", Lock: "first"}},
-			{fmt.Sprint("closed", i), step{Do: "close", Client: fmt.Sprint("closed", i)}},
-		} {
-			run := &ownRun{d: d, id: fmt.Sprintf("case-%d-%d", i, j), isKey: overlap.isKey, claims: map[string]claim{}}
-			run.about = fmt.Sprintf("%s, client %s, %s %s", overlap.name, way.client, way.last.Do, way.last.Lock)
-			run.lock(way.client, "first", overlap.first)
-			run.lock(way.client, "second", overlap.second)
-			run.verify(0)
-			if _, isHeld := run.claims[way.last.Lock]; isHeld || way.last.Do == "close" {
-				d.do(way.last).want("released|closed|lost .*")
-				run.verify(0)
-			}
-		}
+		x.Log(overlap.name)
+		run := &ownRun{d: d, id: fmt.Sprint("case-", i), isKey: overlap.isKey}
+		d.do(run.step("first", overlap.first)).want("held .*")
+		d.do(run.step("beside", exclusive("beside-@"))).want("held .*")
+		second := run.step("second", overlap.second)
+		second.Options["wait"] = 0
+		d.do(second).want(sameRun)
+		run.wantHeld("first", overlap.first)
+		d.do(step{Do: "release", Lock: "first"}).want("released")
+		d.do(second).want("held .*")
+		run.wantHeld("second", overlap.second)
 	}
 }
 
-// knowsLossesOfAbandonedRequests lets the cluster grant the run's second request, and keeps the response
-// from the client. The clean-up of that request must not free the name behind the first lock's back.
-func knowsLossesOfAbandonedRequests(x *trial) {
-	withholds, granted := x.withholdGrants()
+// failAfterAcquire gives the next drivers a proxy. While drops is set, an acquire reaches the cluster, and from then on
+// no response reaches the client.
+func (x *trial) failAfterAcquire() (drops *atomic.Bool) {
+	drops = new(atomic.Bool)
+	var isCut atomic.Bool
+	x.useProxy(func(node http.Handler, w http.ResponseWriter, r *http.Request) {
+		switch {
+		case !drops.Load():
+			isCut.Store(false)
+		case strings.HasSuffix(r.URL.Path, "/acquire"):
+			isCut.Store(true)
+			node.ServeHTTP(httptest.NewRecorder(), r)
+		}
+		if isCut.Load() {
+			panic(http.ErrAbortHandler)
+		}
+		withoutStream(node, w, r)
+	})
+	return drops
+}
+
+func sparesFirstCall(x *trial) {
+	drops := x.failAfterAcquire()
 	d := x.console()
-	for i, overlap := range overlaps {
-		if !overlap.isAbandoned {
-			continue
-		}
-		for j, way := range []step{
-			{Do: "lock", Client: "one"},
-			{Do: "start", Client: fmt.Sprint("closed", i)},
-		} {
-			run := &ownRun{d: d, id: fmt.Sprintf("case-%d-%d", i, j), isKey: overlap.isKey, claims: map[string]claim{}}
-			run.about = fmt.Sprintf("%s, client %s", overlap.name, way.Client)
-			run.lock(way.Client, "first", overlap.first)
-			second := run.step(way.Client, "second", overlap.second)
-			second.Do, second.Count = way.Do, 1
-			withholds.Store(true)
-			d.do(second)
-			select {
-			case <-granted:
-			case <-time.After(patience):
-				x.Fatalf("%s: the client has sent no acquire", run.about)
-			}
-			if way.Do == "lock" {
-				d.signal(os.Interrupt)
-				d.want("cancelled")
-			} else {
-				d.want("started")
-				d.do(step{Do: "close", Client: way.Client}).want("closed")
-				d.do(step{Do: "join"}).want("(failed|lost)=1")
-			}
-			run.verify(200 * time.Millisecond) // the clean-up may go on in the background
-		}
+	for _, isKey := range []bool{false, true} {
+		run := &ownRun{d: d, id: fmt.Sprint("job-", isKey), isKey: isKey}
+		d.do(run.step("first", exclusive("@"))).want("held .*")
+		second := run.step("second", exclusive("@"))
+		second.Options["wait"] = 0.1
+		drops.Store(true)
+		d.do(second).want("unavailable .*")
+		drops.Store(false)
+		run.wantHeld("first", exclusive("@"))
+		d.do(step{Do: "release", Lock: "first"}).want("released")
 	}
 }
 
-// cancelsUpgrade wants the cancelled request gone, because it would keep new readers out. The weaker lock stays.
-func cancelsUpgrade(x *trial) {
-	reader, d := x.occupy(name, client.Shared()), x.console()
-	run := &ownRun{d: d, id: "job", about: "cancelled upgrade", claims: map[string]claim{}}
-	run.lock("one", "first", shared(name))
-	for _, owner := range []string{"one", "two"} { // the second is a duplicate
-		d.do(run.step(owner, "second", exclusive(name)))
-		x.await(2, 1)
-		d.signal(os.Interrupt)
-		d.want("cancelled")
-		x.await(2, 0)
-	}
-	x.must(reader.Release(x.Context()))
-	run.verify(200 * time.Millisecond)
-	d.do(step{Do: "check", Lock: "first"}).want("valid 2")
-	d.do(step{Do: "release", Lock: "first"}).want("released")
-	x.awaitLocks()
+func refusesDeadlockAcrossCalls(x *trial) {
+	d := x.console()
+	one, two := &ownRun{d: d, id: "one"}, &ownRun{d: d, id: "two"}
+	d.do(one.step("a", exclusive("other"))).want("held .*")
+	d.do(two.step("b", exclusive(name))).want("held .*")
+	waiting := one.step("c", exclusive(name))
+	waiting.Do, waiting.Count = "start", 1
+	d.do(waiting).want("started")
+	x.await(1, 1)
+	d.do(two.step("d", exclusive("other"))).want("refused deadlock .*")
+	d.do(step{Do: "release", Lock: "b"}).want("released")
+	d.do(step{Do: "join"}).want("held=1")
 }
 
 // bodyOf returns the body of a request, and leaves it for the node to read.
@@ -188,31 +169,6 @@ func endSessionOf(node http.Handler, r *http.Request, body []byte) {
 	}
 }
 
-// knowsLossToEndedSession has a proxy keep back the grant of an upgrade, and end its session. Reads are slow,
-// so a client that asks the cluster in the background learns of the loss too late.
-func knowsLossToEndedSession(x *trial) {
-	var withholds atomic.Bool
-	x.useProxy(func(node http.Handler, w http.ResponseWriter, r *http.Request) {
-		if strings.HasSuffix(r.URL.Path, "/acquire") && withholds.Swap(false) {
-			body := bodyOf(r)
-			node.ServeHTTP(httptest.NewRecorder(), r)
-			endSessionOf(node, r, body)
-			panic(http.ErrAbortHandler)
-		}
-		if r.URL.Path == "/v1/runs" {
-			x.idle(500 * time.Millisecond)
-		}
-		withoutStream(node, w, r)
-	})
-	d := x.console()
-	run := &ownRun{d: d, id: "job", about: "ended session", claims: map[string]claim{}}
-	run.lock("one", "first", shared(name))
-	withholds.Store(true)
-	latest := claim{names: []string{name}, options: options{"latest": true}}
-	d.do(run.step("one", "second", latest)).want("refused session_not_found .*|held .*")
-	d.do(step{Do: "check", Lock: "first"}).want("lost .*")
-}
-
 // survivesFailedReservation has a proxy end each reserved session just before the acquire that would open it.
 func survivesFailedReservation(x *trial) {
 	x.useProxy(func(node http.Handler, w http.ResponseWriter, r *http.Request) {
@@ -225,24 +181,23 @@ func survivesFailedReservation(x *trial) {
 	})
 	x.occupy(name, client.Shared())
 	d := x.console()
-	run := &ownRun{d: d, id: "job", about: "failed reservation", claims: map[string]claim{}}
-	run.lock("one", "first", shared(name))
-	for _, owner := range []string{"one", "two"} {
-		run.lock(owner, "second", claim{names: []string{name}, options: options{"wait": 0}})
-		d.do(step{Do: "check", Lock: "first"}).want("valid 2")
-	}
+	run := &ownRun{d: d, id: "job"}
+	d.do(run.step("first", shared(name))).want("held .*")
+	second := run.step("second", exclusive(name))
+	second.Options["wait"] = 0
+	d.do(second).want(sameRun)
+	d.do(step{Do: "check", Lock: "first"}).want("valid 2")
 }
 
-// ownRun is a run with several lock objects in one driver.
+// ownRun is a run with several lock objects in one client.
 type ownRun struct {
-	d         *driver
-	id, about string
-	isKey     bool
-	claims    map[string]claim // by lock object
+	d     *driver
+	id    string
+	isKey bool
 }
 
-func (r *ownRun) step(owner, lock string, c claim) step {
-	s := step{Do: "lock", Client: owner, Lock: lock, Key: r.isKey, Options: options{"run_id": r.id}}
+func (r *ownRun) step(lock string, c claim) step {
+	s := step{Do: "lock", Lock: lock, Key: r.isKey, Options: options{"run_id": r.id}}
 	for _, name := range c.names {
 		s.Names = append(s.Names, strings.Replace(name, "@", r.id, 1))
 	}
@@ -250,33 +205,18 @@ func (r *ownRun) step(owner, lock string, c claim) step {
 	return s
 }
 
-func (r *ownRun) lock(owner, lock string, c claim) {
-	if r.d.do(r.step(owner, lock, c)); c.rival == "" {
-		r.d.want("refused occupied .*")
-		return
-	}
-	r.d.want("held .*")
-	r.claims[lock] = c
-}
-
-// verify wants each lock object to keep its rival out for wait, or to be lost.
-func (r *ownRun) verify(wait time.Duration) {
+// wantHeld wants a lock object to be valid, and to keep the rival of its claim out.
+func (r *ownRun) wantHeld(lock string, c claim) {
 	x := r.d.x
-	for lock, c := range r.claims {
-		take, with := x.admin.Lock, []client.Option{client.Wait(wait)}
-		if r.isKey {
-			take = x.admin.AcquireKey
-		} else if c.isShared {
-			with = append(with, client.Shared())
-		}
-		rival, err := take(x.Context(), strings.Replace(c.rival, "@", r.id, 1), with...)
-		if errors.Is(err, client.ErrOccupied) {
-			continue
-		}
-		x.must(err)
-		if line := r.d.do(step{Do: "check", Lock: lock}).next(); !strings.HasPrefix(line, "lost ") {
-			x.Errorf("%s: the %s lock says %q, and another run has got it", r.about, lock, line)
-		}
-		x.must(rival.Release(x.Context()))
+	x.Helper()
+	take, with := x.admin.Lock, []client.Option{client.Wait(50 * time.Millisecond)} // a clean-up may be under way
+	if r.isKey {
+		take = x.admin.AcquireKey
+	} else if c.isShared {
+		with = append(with, client.Shared())
 	}
+	if _, err := take(x.Context(), strings.Replace(c.rival, "@", r.id, 1), with...); !errors.Is(err, client.ErrOccupied) {
+		x.Fatalf("the rival of the %s lock gets %v, want occupied", lock, err)
+	}
+	r.d.do(step{Do: "check", Lock: lock}).want("valid .*")
 }

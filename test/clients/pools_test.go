@@ -40,8 +40,8 @@ func limitsReferences(x *trial) {
 
 	d.wantRefs("second", []any{"prod/web", name}, options{"limit": 2, "run_id": "r"}, "slot 1 of prod/db=1 prod/web=0")
 	d.do(try).want("refused occupied .*held by.*")
-	d.wantRefs("again", nil, options{"limit": 2, "run_id": "r"}, "slot 1 of prod/db=1")
 	d.do(step{Do: "release", Lock: "first"}).want("released")
+	d.do(step{Do: "lock", Options: options{"limit": 2, "run_id": "r", "wait": 0}}).want(sameRun)
 	d.wantRefs("third", nil, options{"limit": 2}, "slot 0 of prod/db=0")
 }
 
@@ -74,14 +74,14 @@ func locksFromPool(x *trial) {
 	d.do(step{Do: "release", Lock: "two"}).want("lost .*")
 	x.awaitLocks("prod/a")
 
-	// A lock has no stake in the references that it did not get, and its run gets the same ones again.
+	// A lock has no stake in the references that it did not get, but a second call for the pool clashes with it.
 	other, inRun := x.occupy("prod/b"), options{"any": 1, "run_id": "r"}
 	d.wantRefs("first", pool, inRun, "slot 0 of prod/db=0")
 	x.must(other.Release(x.Context()))
 	d.wantRefs("beside", []any{"prod/b"}, options{"run_id": "r"}, "slot 0 of prod/b=0")
 	d.do(step{Do: "release", Lock: "beside"}).want("released")
 	d.do(step{Do: "check", Lock: "first"}).want("valid .*")
-	d.wantRefs("again", pool, inRun, "slot 0 of prod/db=0")
+	d.do(step{Do: "lock", Names: pool, Options: options{"any": 1, "run_id": "r", "wait": 0}}).want(sameRun)
 }
 
 // withholdGrants gives the next drivers a proxy. Once withholds is set, it withholds the response to one acquire,
@@ -140,7 +140,7 @@ func staysRemoved(x *trial) {
 	for i, request := range []step{
 		{Do: "lock"},
 		{Do: "lock", Names: pool, Options: options{"any": 3}},
-		{Do: "lock", Options: options{"run_id": "r"}},
+		{Do: "upgrade", Lock: "reader"},
 	} {
 		d.do(request)
 		removal := api.LockBreak{Ref: name, Request: x.await(2, 1).Waiters[0].Request, Reason: fmt.Sprint("stuck ", i)}
@@ -177,8 +177,8 @@ func selectsResources(x *trial) {
 	d.signal(os.Interrupt)
 	d.want("cancelled")
 	awaitLab(3, 0)
-	d.wantRefs("again", lab, options{"where": []string{}, "run_id": "r"}, "slot 0 of lab/a=0")
-	d.do(step{Do: "check", Lock: "named"}).want("lost.*")
+	d.do(step{Do: "lock", Names: lab, Options: options{"where": []string{}, "run_id": "r", "wait": 0}}).want(sameRun)
+	d.do(step{Do: "check", Lock: "named"}).want("valid .*")
 
 	d.do(step{Do: "lock", Lock: "next", Names: lab, Options: options{"where": []string{"os~=android"}}})
 	awaitLab(3, 1)

@@ -1,12 +1,15 @@
 package clients
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
 	"lockd/api"
+	"lockd/client"
 )
 
 var untilSuccess = options{"min_hold": 3600, "until_success": true, "wait": 0}
@@ -73,6 +76,52 @@ func reportsOutcomes(x *trial) {
 		d.do(step{Do: ending}).want("released")
 	}
 	d.do(key).want("refused occupied .*")
+}
+
+// statesOutcomes reads the releases on the wire, because a node at level 6 takes one without an outcome for a success.
+func statesOutcomes(x *trial) {
+	take, d := x.recordCommands(), x.console()
+	wantSuccess := func(isSuccess bool) {
+		x.Helper()
+		releases := slices.DeleteFunc(take(), func(c sentCommand) bool { return !strings.HasSuffix(c.path, "/release") })
+		if isSuccess && len(releases) == 0 {
+			x.Error("the client has sent no release")
+		}
+		for _, release := range releases {
+			var body struct {
+				Success, Unfinished, Withdraw bool
+				Failure                       string
+			}
+			x.must(json.Unmarshal(release.body, &body))
+			hasOtherOutcome := body.Failure != "" || body.Unfinished || body.Withdraw
+			if body.Success != isSuccess || hasOtherOutcome == isSuccess {
+				x.Errorf("the client has sent %s, want a success: %t", release.body, isSuccess)
+			}
+		}
+	}
+	d.do(step{Do: "lock", Lock: "kept", Names: []any{"kept"}}).want("held .*") // so that a shared session stays
+	for _, isKey := range []bool{false, true} {
+		for _, ending := range []string{"succeed", "release", "abandon"} {
+			d.do(step{Do: "lock", Key: isKey}).want("held .*")
+			d.do(step{Do: ending}).want("released")
+			wantSuccess(ending == "succeed")
+		}
+	}
+	for _, end := range []string{"return", "cancel", "trap", "timeout"} {
+		d.do(step{Do: "work", End: end}).want("ended")
+		wantSuccess(end == "return")
+	}
+	x.occupy(name, client.Shared())
+	d.do(readStep).want("held .*")
+	for _, waiting := range []step{upgradeStep, {Do: "lock", Options: options{"run_id": "job"}}} {
+		d.do(waiting)
+		x.await(2, 1)
+		d.signal(os.Interrupt)
+		d.want("cancelled")
+		x.await(2, 0)
+	}
+	d.do(step{Do: "close"}).want("closed")
+	wantSuccess(false)
 }
 
 func letsFirstReleaseDecide(x *trial) {

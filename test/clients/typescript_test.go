@@ -85,14 +85,6 @@ func TestNodeCasesWithoutFaults(t *testing.T) {
 	}
 }
 
-func TestNodeKeepsAHoldIfItsUpgradeIsCancelled(t *testing.T) {
-	x := nodeTrial(t, "cancelledUpgrade")
-	d := x.start(job{})
-	d.want("ready")
-	x.await(2, 1)
-	d.tell("go").want("ok")
-}
-
 func TestNodeKeepsEqualRunsOfTwoClustersApart(t *testing.T) {
 	x := nodeTrial(t, "twoClusters")
 	other := real.New(t, binaries, 1)

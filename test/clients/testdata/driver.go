@@ -229,9 +229,16 @@ func outcome(line string, err error) string {
 	return line + " " + strings.ReplaceAll(err.Error(), "\n", " ")
 }
 
+// origin is the call that took a guard.
+type origin struct {
+	client *client.Client
+	step   step
+}
+
 type console struct {
 	clients map[string]*client.Client
 	guards  sync.Map
+	origins sync.Map // by the names of guards
 	started []chan string
 	files   []*os.File
 }
@@ -255,6 +262,12 @@ func (c *console) do(ctx context.Context, s step) (string, error) {
 	case "check", "refs", "labels", "enter", "release", "succeed", "abandon", "previous":
 		guard, _ := c.guards.Load(s.Lock)
 		return useGuard(ctx, guard.(*client.Guard), s.Do)
+	case "upgrade":
+		if s.Count > 0 {
+			c.start(func() (string, error) { return c.upgrade(s) })
+			return "started", nil
+		}
+		return c.upgrade(s)
 	case "join":
 		return c.join(), nil
 	case "churn":
@@ -280,9 +293,7 @@ func (c *console) do(ctx context.Context, s step) (string, error) {
 		return c.lock(ctx, own, s, 0)
 	case "start":
 		for number := range s.Count {
-			ended := make(chan string, 1)
-			c.started = append(c.started, ended)
-			go func() { ended <- outcome(c.lock(ctx, own, s, number)) }()
+			c.start(func() (string, error) { return c.lock(ctx, own, s, number) })
 		}
 		return "started", nil
 	case "fail":
@@ -338,7 +349,32 @@ func (c *console) lock(ctx context.Context, own *client.Client, s step, number i
 		return "", err
 	}
 	c.guards.Store(numbered(s.Lock, number), guard)
+	c.origins.Store(numbered(s.Lock, number), origin{own, s})
 	return fmt.Sprint("held ", guard.Token()), nil
+}
+
+// upgrade re-enters a guard exclusively, and lets the new guard take its place.
+func (c *console) upgrade(s step) (string, error) {
+	stored, _ := c.guards.Load(s.Lock)
+	shared := stored.(*client.Guard)
+	stored, _ = c.origins.Load(s.Lock)
+	first := stored.(origin)
+	again := first.step
+	again.Lock = s.Lock
+	again.Options.Shared, again.Options.Run, again.Options.Wait = false, shared.Run(), s.Options.Wait
+	ctx, stop := signal.NotifyContext(shared.Context(), os.Interrupt)
+	defer stop()
+	line, err := c.lock(ctx, first.client, again, 0)
+	if err != nil {
+		return "", err
+	}
+	return line, shared.Release(context.Background())
+}
+
+func (c *console) start(action func() (string, error)) {
+	ended := make(chan string, 1)
+	c.started = append(c.started, ended)
+	go func() { ended <- outcome(action()) }()
 }
 
 func (c *console) join() string {

@@ -110,6 +110,13 @@ const steps = {
   async check(step: Step): Promise<string> {
     return `valid ${locks.get(step.Lock)!.token}`;
   },
+  async upgrade(step: Step): Promise<string> {
+    const lock = locks.get(step.Lock)!;
+    const upgrading = lock.upgrade({ ...values(step.Options), signal: cancel.signal }).then(() => `held ${lock.token}`);
+    if (!step.Count) return upgrading;
+    started.push(outcome(() => upgrading));
+    return "started";
+  },
   async refs(step: Step): Promise<string> {
     const lock = locks.get(step.Lock)!;
     return [`slot ${lock.slot} of`, ...lock.refs.map((ref) => `${ref}=${lock.slots.get(ref)}`)].join(" ");

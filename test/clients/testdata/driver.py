@@ -127,6 +127,16 @@ class Console:
     def check(self, step: Step) -> str:
         return f"valid {self.locks[step['Lock']].token}"
 
+    def upgrade(self, step: Step) -> str:
+        if step["Count"]:
+            thread = threading.Thread(target=lambda: self.outcomes.append(outcome(self.upgrade, {**step, "Count": 0})))
+            self.threads.append(thread)
+            thread.start()
+            return "started"
+        lock = self.locks[step["Lock"]]
+        lock.upgrade(**values(step["Options"]))
+        return f"held {lock.token}"
+
     def refs(self, step: Step) -> str:
         lock = self.locks[step["Lock"]]
         return " ".join([f"slot {lock.slot} of", *(f"{ref}={lock.slots[ref]}" for ref in lock.refs)])

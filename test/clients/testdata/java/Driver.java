@@ -144,6 +144,13 @@ final class Driver {
             }
             case "join" -> join();
             case "check" -> "valid " + lock.token();
+            case "upgrade" -> {
+                if (count(step.get("Count")) == 0) {
+                    yield upgrade(lock, step);
+                }
+                start(() -> upgrade(lock, step));
+                yield "started";
+            }
             case "refs" -> "slot " + lock.slot() + " of"
                     + lock.refs().stream().map(ref -> " " + ref + "=" + lock.slot(ref)).collect(Collectors.joining());
             case "labels" -> lock.labels().get("serial") + " "
@@ -171,6 +178,16 @@ final class Driver {
             case "previous" -> lock.previousFailure().map(p -> "previous " + p.runId() + " " + p.cause()).orElse("-");
             default -> runClientStep(step);
         };
+    }
+
+    private static String upgrade(HeldLock lock, Map<?, ?> step) throws InterruptedException {
+        Object wait = ((Map<?, ?>) step.get("Options")).get("wait");
+        if (wait == null) {
+            lock.upgrade();
+        } else {
+            lock.upgrade(seconds(wait));
+        }
+        return "held " + lock.token();
     }
 
     private static String workUntilEnd(Map<?, ?> step) throws Exception {

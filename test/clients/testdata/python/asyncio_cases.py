@@ -83,6 +83,20 @@ async def test_a_request_for_a_pool_may_be_cancelled_at_any_moment() -> None:
         kept.check()
 
 
+async def test_an_upgrade_may_be_cancelled_at_any_moment() -> None:
+    client = lockd.AsyncClient(ttl=TTL)
+    async with client.lock("kept"):  # the session stays, so closing it cleans up nothing
+        for step in range(40):
+            async with client.lock("x", shared=True, wait=0) as lock:
+                task = asyncio.create_task(lock.upgrade())
+                await asyncio.sleep(step / 10_000)
+                task.cancel()
+                await asyncio.wait([task])
+                assert task.cancelled() or task.result() is None
+                eventually(lambda: lock.tokens == {"x": ask("/v1/locks/x")["holders"][0]["token"]})
+        assert counts("x") == (0, 0)
+
+
 async def test_tasks_share_a_limit() -> None:
     client, both = lockd.AsyncClient(ttl=TTL), asyncio.Event()
 

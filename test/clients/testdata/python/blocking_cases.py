@@ -122,15 +122,12 @@ def test_the_decorator_locks_each_call() -> None:
     assert client.locked("x")(functools.wraps(generate)(lambda: list(generate())))() == [1]
 
 
-def test_a_second_lock_of_a_run_takes_over() -> None:
+def test_a_call_with_the_generated_run_id_of_a_lock_clashes_with_it() -> None:
     client = lockd.Client(ttl=TTL)
-    first = client.lock("x", shared=True, run_id="j")
-    token = first.token
-    with client.lock("x", shared=True, run_id="j") as second:
-        assert second.token > token
-        with raises(lockd.LockLost, "same run id"):
-            first.release()
-        assert counts("x") == (1, 0)
+    with client.lock("x", tree=True) as first:
+        for ref in "x", "x/below":
+            with raises(lockd.Refused, "the same run"):
+                client.lock(ref, run_id=first.run_id, wait=0)
 
 
 def test_an_interrupted_wait_spares_the_holds_of_its_run_elsewhere() -> None:

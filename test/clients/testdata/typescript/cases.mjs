@@ -138,22 +138,6 @@ const cases = {
     }
   },
 
-  async cancelledUpgrade() {
-    const client = new Client(LONG);
-    await client.lock("prod/db", { shared: true });
-    const reader = await client.lock("prod/db", { shared: true, runId: "r" });
-    const unrelated = await client.lock("prod/web", { runId: "r" });
-    await assert.rejects(client.lock("prod/db", { runId: "r", waitMs: 50 }), Refused);
-    reader.check();
-    const cancel = new AbortController();
-    const upgrade = client.lock("prod/db", { runId: "r", signal: cancel.signal });
-    await awaitFault();
-    cancel.abort("cancelled");
-    await assert.rejects(upgrade, /cancelled/);
-    reader.check();
-    unrelated.check();
-  },
-
   async sharedWithLimit1() {
     const [client, warned] = [new Client(LONG), once(process, "warning")];
     const options = { shared: true, limit: 1, waitMs: 0 };

@@ -32,6 +32,23 @@ class LockViewTest extends WithNode {
     }
 
     @Test
+    void viewWithARunIdIsReentrantButDoesNotWaitForItself() throws Exception {
+        LockOptions reader = SHARED.toBuilder().runId("run").build();
+        LockView view = client.asLock(ref, reader);
+        view.lock();
+        assertTrue(view.tryLock());
+        assertFalse(new Background<>(view::tryLock).get());
+        for (LockOptions other : List.of(TRY.toBuilder().runId("run").build(), reader.toBuilder().limit(2).build())) {
+            assertFalse(client.asLock(ref, other).tryLock());
+            assertThrows(IllegalStateException.class, client.asLock(ref, other)::lock);
+        }
+        view.held().upgrade();
+        view.unlock();
+        view.unlock();
+        assertEquals("0 hold, 0 wait", state());
+    }
+
+    @Test
     void onlyLockInterruptiblyGivesUpAfterAnInterrupt() throws Exception {
         LockView view = client.asLock(ref, TRY);
         view.lock();

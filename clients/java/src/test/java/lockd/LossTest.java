@@ -56,17 +56,6 @@ class LossTest extends WithNode {
     }
 
     @Test
-    void upgradeInTheSameRunDoesNotInterruptItsOwnThread() throws Exception {
-        LockOptions inRun = LockOptions.builder().runId("run").build();
-        HeldLock reader = client.lock(ref, inRun.toBuilder().shared(true).build());
-        try (var writer = client.lock(ref, inRun)) {
-            assertFalse(reader.isHeld());
-            assertFalse(Thread.interrupted());
-            assertTrue(writer.isHeld());
-        }
-    }
-
-    @Test
     void neitherAFullCommonPoolNorASlowCallbackStopsKeepalives() throws Exception {
         var blocked = new Semaphore(0);
         var started = new CountDownLatch(ForkJoinPool.getCommonPoolParallelism());
