@@ -131,6 +131,7 @@ func (s *supervisor) handle(e event) {
 			s.outcome.EndedAt = uptime()
 		}
 		s.dismissWitness()
+		_ = os.Stdout.Close() // the job's output has ended, although this process stays for the will
 		s.report(reportFinished, "")
 	}
 }
