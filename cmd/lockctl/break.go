@@ -173,7 +173,7 @@ func (a *app) sendBreak(
 	if err := a.out.Print(got, t); err != nil {
 		return err
 	}
-	for _, note := range advice.AfterBreak(ctx, cluster, n, n.Holders[i]) {
+	for _, note := range advice.AfterBreak(ctx, cluster, n, n.Holders[i], got.Kept) {
 		a.out.Say("%s", note)
 	}
 	return nil

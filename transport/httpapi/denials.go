@@ -48,7 +48,8 @@ func (d *denialLog) record(who admission.Client, route string, response operatio
 	}
 	user, address := problem.UserName(who.User), cmp.Or(who.Address, "socket")
 	client := user + " at " + cmp.Or(who.Network(), address)
-	message := budget.admit(client, fmt.Sprintf("denied %s to %s at %s", route, user, address))
+	message := budget.admit(client, fmt.Sprintf("denied %s to %s at %s", route, user, address),
+		"denied more requests to "+client, "denied requests to more clients")
 	d.logger.Warn(message, "user", user, "address", address, "route", route, "code", string(p.Code),
 		"detail", tokenPattern.ReplaceAllString(p.Detail, "[token]"))
 }
@@ -61,8 +62,8 @@ type messageBudget struct {
 	total    int
 }
 
-// admit returns message, or a more general one if the client's budget or the whole budget is spent.
-func (b *messageBudget) admit(client, message string) string {
+// admit returns message, or ofClient if the client's budget is spent, or ofAll if the whole budget is.
+func (b *messageBudget) admit(client, message, ofClient, ofAll string) string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if now := time.Now(); !now.Before(b.resetAt) {
@@ -71,13 +72,13 @@ func (b *messageBudget) admit(client, message string) string {
 	}
 	admitted := b.byClient[client]
 	if len(admitted) >= maxClientDenials && !slices.Contains(admitted, message) {
-		message = "denied more requests to " + client
+		message = ofClient
 	}
 	if slices.Contains(admitted, message) {
 		return message
 	}
 	if b.total >= maxDenials {
-		return "denied requests to more clients"
+		return ofAll
 	}
 	b.byClient[client] = append(admitted, message)
 	b.total++

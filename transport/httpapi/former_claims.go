@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 
 	"github.com/hashicorp/go-hclog"
@@ -16,6 +17,7 @@ import (
 type formerClaims struct {
 	level  func() uint32
 	logger hclog.Logger
+	budget *messageBudget
 }
 
 // applies reports whether that rule decides on a release which reports neither a failure nor unfinished work. It logs
@@ -26,12 +28,20 @@ func (c *formerClaims) applies(r *request, op *gate.Release, f releaseFields) bo
 	}
 	isFormer := c.level() < gate.StatedSuccessLevel
 	if !f.success && !op.Withdraw && r.problem == nil {
-		message := "a release states no outcome, so it is not a success; a client of 0.10.0 means one, and must be upgraded"
-		if isFormer {
-			message = "a release states no outcome, and is a success only until \"upgrade finish\"; upgrade its client first"
-		}
-		c.logger.Warn(message, "user", problem.UserName(r.who.User), "address", cmp.Or(r.who.Address, "socket"),
-			"program", r.caller().Name)
+		c.log(r, op.Gives[0].Name, isFormer)
 	}
 	return isFormer
+}
+
+// log names the lock and the client in the message, because the logger merges equal ones.
+func (c *formerClaims) log(r *request, name gate.Name, isFormer bool) {
+	const what = "a release states no outcome: "
+	effect := "it is not a success, but a client of 0.10.0 means one: upgrade that"
+	if isFormer {
+		effect = `it is a success only until "upgrade finish": upgrade its client first`
+	}
+	client := problem.UserName(r.who.User) + " at " + cmp.Or(r.who.Address, "socket")
+	message := fmt.Sprintf("%s%q by %s", what, tokenPattern.ReplaceAllString(name.Text, "[token]"), client)
+	c.logger.Warn(c.budget.admit(client, message, what+"more by "+client, what+"more by other clients"),
+		"program", r.caller().Name, "effect", effect)
 }

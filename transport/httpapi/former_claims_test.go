@@ -43,7 +43,7 @@ func TestTheLogNamesAClientThatStatesNoOutcome(t *testing.T) {
 			ci.acquire(named).is(200)
 			ci.post("/v1/locks/release", "{"+named+fields+"}").is(200)
 		})
-		if (strings.Contains(log, "a release states no outcome") && strings.Contains(log, "user=ci")) != isLogged {
+		if strings.Contains(log, `a release states no outcome: "prod" by ci at `) != isLogged {
 			t.Errorf("%q: %s", fields, log)
 		}
 	}

@@ -23,7 +23,7 @@ export async function askToBreak(name, hold, reason) {
         : "is not told, because the hold has no session. If it is still running, it continues."),
       hold.min_hold_until && !hold.until_success && excludes(hold) && fact("Its min-hold", minHold(hold)),
       afterwards && fact("Then", afterwards),
-      hold.keep_on_failure && !hold.kept && fact("Kept", "as after a failure, until a retry succeeds or it is released."),
+      hold.keep_on_failure && !hold.kept && fact("Kept", "as after a failure, unless the cluster is below level 7."),
       fact("Token", `${hold.token}. A later holder has a different token and is not affected.`)),
     situation: situationOf(name, hold),
     fields: reasonField("Your reason, for the history of the lock", true, reason),

@@ -46,7 +46,7 @@ var guardEndings = map[string]struct {
 		b.ctx = b.guard.Context()
 		check(b.t, b.loseLock())
 		b.wantNoSuccess(client.ErrLost)
-	}, neither, neither},
+	}, neither, keptBroken},
 }
 
 func (b block) wantNoSuccess(want error) {

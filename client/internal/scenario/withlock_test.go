@@ -42,7 +42,10 @@ func (b block) closeAndWork(result error) error {
 	return result
 }
 
-const keptUnclaimed = "succeeded false, failures 1, kept: released without a claim of success"
+const (
+	keptUnclaimed = "succeeded false, failures 1, kept: released without a claim of success"
+	keptBroken    = "succeeded false, failures 0, kept: it was broken"
+)
 
 var errWork = client.WithFailureText(errors.New("dump -pSECRET"), "disk full")
 
@@ -58,7 +61,7 @@ var blockOutcomes = map[string]struct {
 	"nil":   {func(block) error { return nil }, nil, nil, "succeeded true, failures 0"},
 	"error": {func(block) error { return errWork }, errWork, nil, "succeeded false, failures 1, kept: disk full"},
 	"panic": {func(block) error { panic(7) }, nil, 7, "succeeded false, failures 1, kept: panic: int"},
-	"lost":  {block.loseLock, client.ErrLost, nil, "succeeded false, failures 0"},
+	"lost":  {block.loseLock, client.ErrLost, nil, keptBroken},
 	"closed": {func(b block) error { return b.closeAndWork(nil) },
 		client.ErrClosed, nil, keptUnclaimed},
 	"closed with an error": {func(b block) error { return b.closeAndWork(errWork) }, errWork, nil,

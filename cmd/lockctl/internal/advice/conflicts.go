@@ -161,6 +161,8 @@ func whyKept(ctx context.Context, cluster *client.Client, run string, give api.L
 		h := state.Holders[0]
 		return fmt.Sprintf("run %s belongs to user %s. With break permission, this releases it: %s",
 			h.RunID, cmp.Or(h.User, api.UserNobody), ReleaseCommand(locks.OfLock(state), h))
+	case len(state.Holders) > 0 && state.Holders[0].RunID == run && state.Holders[0].Kept:
+		return "its job had lost it before. " + render.Conflict("It", state.Holders)
 	case len(state.Holders) > 0 && state.Holders[0].RunID == run:
 		return fmt.Sprintf("run %s belongs to user %s, and only that user can release it; see \"lockctl break --help\"",
 			run, cmp.Or(state.Holders[0].User, api.UserNobody))
