@@ -42,6 +42,6 @@ func (c *formerClaims) log(r *request, name gate.Name, isFormer bool) {
 	}
 	client := problem.UserName(r.who.User) + " at " + cmp.Or(r.who.Address, "socket")
 	message := fmt.Sprintf("%s%q by %s", what, tokenPattern.ReplaceAllString(name.Text, "[token]"), client)
-	c.logger.Warn(c.budget.admit(client, message, what+"more by "+client, what+"more by other clients"),
+	c.logger.Warn(c.budget.admit(what+client, message, what+"more by "+client, what+"more by other clients"),
 		"program", r.caller().Name, "effect", effect)
 }
