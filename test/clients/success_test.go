@@ -219,6 +219,8 @@ func reportsNoOutcomeOfItsOwn(x *trial) {
 	d.do(step{Do: "lock", Options: options{"keep_on_failure": 600}}).want("held .*")
 	x.breakLock()
 	d.do(step{Do: "succeed"}).want("lost .*")
+	x.wantKept(name, "it was broken")
+	x.breakLock()
 	x.wantRecord(false, 0)
 	x.await(0, 0)
 }
