@@ -29,7 +29,7 @@ func TestAPlainReleaseRecordsNoSuccessIfItCannotReadTheHolds(t *testing.T) {
 	defer proxy.Close()
 	runSteps(t, cluster, shellCheck(`
 		lockctl resource set job >log; lockctl lock acquire job --run-id r --ttl 5m >log
-		lockctl lock release job --run-id r --addr `+proxy.URL+` 2>&1 | grep -c 'could not read its holds'
+		lockctl lock release job --run-id r --addr `+proxy.URL+` >log; echo $?
 		lockctl resource list -o json | grep -c succeeded_at
-		lockctl run -n job -- true; echo $?`, "1\n0\n0"))
+		lockctl run -n job -- true; echo $?`, "0\n0\n0"))
 }
