@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 )
 
 func needsLevel5(c *Config) { c.MinLevel, c.MaxLevel = 5, 5 }
@@ -21,7 +22,14 @@ func TestABuildBelowTheLowestLevelIsRefusedButKeepsRunning(t *testing.T) {
 		c.MaxLevel = 4
 		c.OnRefused = func(err error) { t.Errorf("the old node exits: %v", err) }
 	})
-	_, err := old.Send(at(old, today.Addr()), 1, nil, func([]byte, bool, error) {})
+	// The old node also greets by itself. The refusal of that call closes another one that is in its handshake.
+	id := at(old, today.Addr())
+	var err error
+	for end := time.Now().Add(10 * time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+		if _, err = old.Send(id, 1, nil, func([]byte, bool, error) {}); errors.Is(err, ErrOtherVersion) {
+			break
+		}
+	}
 	wantUpgradeStep(t, err)
 }
 
