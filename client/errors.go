@@ -161,7 +161,7 @@ const (
 	// ErrSessionEnded says that the cluster has ended the session. Another run may
 	// hold the lock already.
 	ErrSessionEnded = lostError("the cluster has ended the session")
-	// ErrTaken says that somebody has broken the hold, or that the same run has released it
+	// ErrTaken says that an operator has broken the hold, or that the same run has released it
 	// or weakened it, and not through this guard.
 	ErrTaken = lostError("the hold was released, broken or moved")
 )

@@ -88,7 +88,9 @@ func TestTheLeaderRefusesBadCommandsOfPeersAndTakesTheOthers(t *testing.T) {
 func TestNoiseOfPeersEndsNoNode(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *testCluster) {
 		leader := c.leader()
-		for _, kind := range []byte{0, rpc.KindProposeTagged, rpc.KindRead, rpc.KindKeepalive, rpc.KindStatus, rpc.KindTransfer, rpc.KindRefusal, 99} {
+		for _, kind := range []byte{
+			0, rpc.KindProposeTagged, rpc.KindRead, rpc.KindKeepalive, rpc.KindStatus, rpc.KindTransfer, rpc.KindRefusal, 99,
+		} {
 			for _, noise := range [][]byte{nil, {0}, {0xff}, []byte("noise"), make([]byte, 1<<20)} {
 				for _, n := range c.nodes {
 					if answer := ask(t, n, kind, noise); len(answer) > 1<<20 {

@@ -70,7 +70,7 @@ func (t *Table) keepStopped() {
 	}
 }
 
-// refuseOtherLimit ends a retry that waits for the name of the kept hold h, if it has asked for a limit that h rules out.
+// refuseOtherLimit ends a retry that waits for the name of the kept hold h, if h rules out its limit.
 func (t *Table) refuseOtherLimit(h *Hold) {
 	r := t.requestOf(h.Owner())
 	if r == nil || !t.awaits(r, h.Name) {

@@ -80,7 +80,7 @@ If the cluster cannot be reached, or a node has no room for another session, loc
 
 If the lock is lost, CMD and everything it started, on Linux even daemons, get TERM and then
 KILL, and lockctl exits with 79. If the lease cannot be renewed, they have ended before another
-run can get the lock, even if lockctl itself is stopped. If somebody breaks the lock, the next
+run can get the lock, even if lockctl itself is stopped. If an operator breaks the lock, the next
 run waits until they have ended, for 10s at most. If lockctl is killed, they are stopped, too, and
 the lock is then released as a failure.
 
@@ -261,7 +261,8 @@ func checkRunFlags(c *cli.Context, o *run.Options) error {
 	case isKey && c.IsSet("any"):
 		return exit.Usagef("--any is for references, not for a --key")
 	case o.Inside && (o.Flock != "" || o.StatusFile != "" || minHold > 0 || o.MaxHold > 0 || o.WithParent):
-		return exit.Usagef("--inside cannot be combined with --flock, --status-file, --min-hold, --max-hold or --with-parent: " +
+		return exit.Usagef("--inside cannot be combined with --flock, --status-file, --min-hold, --max-hold " +
+			"or --with-parent: " +
 			"add them to the outer lockctl run, or leave out --inside")
 	case o.Inside && o.WaitAll:
 		return exit.Usagef("--inside takes no lock that it could keep: " +

@@ -114,7 +114,9 @@ func TestLockctlWaitsUntilACertificateIsValid(t *testing.T) {
 // Without an answer nobody knows whether the lock is held, and without the run nobody can release it.
 func TestLockctlSaysHowToReleaseALockWhoseAnswerWasLost(t *testing.T) {
 	good := real.Start(t, binaries, 1).Nodes[0].URL
-	for _, args := range []string{"hold --reason why", "lock acquire --persistent --run-id l", "key acquire --persistent --run-id r"} {
+	for _, args := range []string{
+		"hold --reason why", "lock acquire --persistent --run-id l", "key acquire --persistent --run-id r",
+	} {
 		args := append(strings.Fields(args), "--timeout", "2s")
 		env := []string{"HOME=" + t.TempDir(), "LOCKD_ADDR=" + badnode.LosesAnswers(1)(t, good)}
 		if code, output := lockctl(t, env, append(args, args[0]+"/once")...); code != 0 || strings.Contains(output, "already") {

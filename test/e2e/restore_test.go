@@ -186,7 +186,8 @@ func TestOldMembersStopAfterARecovery(t *testing.T) {
 		return err == nil && !s.Frozen
 	})
 	k = k.only(c.Leader())
-	if took := time.Since(thawed); took < wait || k.acquireKey("new", "r").Token < gate.Jump || k.key("kept").HolderRunID != "first" {
+	took := time.Since(thawed)
+	if took < wait || k.acquireKey("new", "r").Token < gate.Jump || k.key("kept").HolderRunID != "first" {
 		t.Errorf("grants began after %v, and kept is %+v", took, k.key("kept"))
 	}
 }
