@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"lockd/api"
 	"lockd/gate"
 	"lockd/transport/httpapi/internal/problem"
 )
@@ -26,8 +27,15 @@ func (c *formerClaims) applies(r *request, op *gate.Release, f releaseFields) bo
 	if f.once.Seq == 0 && (f.success || !strings.HasPrefix(r.agent, "lockctl")) {
 		return false
 	}
-	isFormer := c.level() < gate.StatedSuccessLevel
-	if !f.success && !op.Withdraw && r.problem == nil {
+	if f.success || op.Withdraw { // each copy of a seq must be the same command, whatever level its node has applied
+		return f.once.Seq != 0
+	}
+	level := c.level()
+	if level < gate.MinLevel { // the node has not replayed its log, so the cluster may be at either level
+		r.refuse(api.NewProblem(api.CodeNoLeader, "this node is still catching up; try again, or state the outcome"))
+	}
+	isFormer := level < gate.StatedSuccessLevel
+	if r.problem == nil {
 		c.log(r, op.Gives[0].Name, isFormer)
 	}
 	return isFormer

@@ -48,3 +48,13 @@ func TestTheLogNamesAClientThatStatesNoOutcome(t *testing.T) {
 		}
 	}
 }
+
+func TestANodeThatIsCatchingUpTakesNoReleaseForASuccess(t *testing.T) {
+	behind := func(n *cluster.Node) httpapi.Node { return levelled{n, new(uint32(1))} }
+	withWrappedNode(t, behind, func(t *testing.T, h *harness) {
+		fields := `"ref":"job","run_id":"r","session":"` + h.open("1m") + `"`
+		h.acquire(fields).is(200)
+		h.post("/v1/locks/release", "{"+fields+`,"seq":1}`).problem(api.CodeNoLeader)
+		h.post("/v1/locks/release", "{"+fields+`,"seq":1,"success":true}`).is(200)
+	})
+}
