@@ -18,6 +18,7 @@ import (
 
 	"lockd/api"
 	"lockd/client/internal/wire"
+	"lockd/internal/hostname"
 	"lockd/internal/secret"
 )
 
@@ -79,20 +80,15 @@ type Config struct {
 	authority string
 }
 
-// Format prints c without secrets: it shows Credentials only if that is a file's name.
+// Format prints c without what may be a secret: the names of files, and invalid addresses.
 func (c Config) Format(f fmt.State, verb rune) {
 	type masked Config // has no methods
-	if strings.Contains(c.Credentials, "{") {
-		c.Credentials = secret.Hide(c.Credentials)
-	}
 	for _, file := range []*string{&c.Credentials, &c.TokenFile, &c.CACert, &c.ClientCert, &c.ClientKey} {
-		if secret.In(*file) {
-			*file = secret.Hide(*file)
-		}
+		*file = secret.Hide(*file)
 	}
 	c.Addrs = slices.Clone(c.Addrs)
 	for i, addr := range c.Addrs {
-		if isSecretAddr(addr) {
+		if _, err := parseAddr(addr); err != nil {
 			c.Addrs[i] = secret.Hide(addr)
 		}
 	}
@@ -145,18 +141,12 @@ func (c Config) withDefaults() Config {
 func (c Config) Validate() error {
 	c = c.withDefaults()
 	c.TTL = cmp.Or(c.TTL, DefaultTTL)
-	if err := c.refuseSecrets(); err != nil {
-		return err
-	}
 	for _, addr := range c.Addrs {
-		if path, found := strings.CutPrefix(addr, wire.SocketScheme); found && path != "" {
-			continue
+		u, err := parseAddr(addr)
+		if err != nil {
+			return err
 		}
-		u, err := url.Parse(addr)
-		if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || u.RawQuery != "" || u.Fragment != "" {
-			return fmt.Errorf("%w: address %q is not a URL such as http://10.0.0.1:7410", ErrConfig, addr)
-		}
-		if (c.TokenFile != "" || c.Credentials != "") && u.Scheme == "http" && !isLoopback(u.Hostname()) {
+		if (c.TokenFile != "" || c.Credentials != "") && u.Scheme == "http" && !hostname.IsLoopback(u.Hostname()) {
 			return fmt.Errorf("%w: anyone on the path to %s could read the token: use https:// in the address",
 				ErrConfig, addr)
 		}
@@ -174,34 +164,20 @@ func (c Config) Validate() error {
 	return nil
 }
 
-// refuseSecrets refuses a secret in a setting that errors repeat.
-func (c Config) refuseSecrets() error {
-	for _, addr := range c.Addrs {
-		if isSecretAddr(addr) {
-			return fmt.Errorf("%w: an address contains a user, a password or a token: put the token into the "+
-				"credentials", ErrConfig)
-		}
+// parseAddr does not repeat addr in its error, because a secret may have been put in its place.
+func parseAddr(addr string) (*url.URL, error) {
+	if path, found := strings.CutPrefix(addr, wire.SocketScheme); found && path != "" {
+		return &url.URL{Scheme: "unix", Path: path}, nil
 	}
-	for setting, file := range map[string]string{
-		"the token file": c.TokenFile, "the CA": c.CACert, "the client certificate": c.ClientCert,
-		"the client key": c.ClientKey,
-	} {
-		if secret.In(file) {
-			return fmt.Errorf("%w: %s is a secret itself: a file name belongs there", ErrConfig, setting)
-		}
+	if strings.Contains(addr, "@") {
+		return nil, fmt.Errorf("%w: an address contains a user, a password or a token: put the token into the "+
+			"credentials", ErrConfig)
 	}
-	return nil
-}
-
-func isSecretAddr(addr string) bool {
-	hasUser := strings.Contains(addr, "@") && !strings.HasPrefix(addr, wire.SocketScheme)
-	return hasUser || secret.In(addr)
-}
-
-// isLoopback reports whether requests to the host never leave this machine. It knows the same
-// hosts as Go's HTTP client, which ignores HTTP_PROXY for them.
-func isLoopback(host string) bool {
-	return strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
+	u, err := url.Parse(addr)
+	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || u.RawQuery != "" || u.Fragment != "" {
+		return nil, fmt.Errorf("%w: an address is not a URL such as http://10.0.0.1:7410", ErrConfig)
+	}
+	return u, nil
 }
 
 // margin returns the margin of sessions with that TTL.
@@ -219,7 +195,7 @@ func (c *Config) authorities() ([]byte, error) {
 	}
 	pem, err := wire.ReadFile(c.CACert)
 	if err != nil {
-		return nil, fmt.Errorf("%w: CA certificates in PEM format: %w", ErrConfig, err)
+		return nil, fmt.Errorf("%w: CA certificates in PEM format (LOCKD_CACERT): %w", ErrConfig, err)
 	}
 	return pem, nil
 }
@@ -250,11 +226,11 @@ func (c *Config) tlsTrusting(pem []byte) (*tls.Config, error) {
 	load := func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		cert, err := wire.ReadFile(c.ClientCert)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("its file (LOCKD_CLIENT_CERT): %w", err)
 		}
 		key, err := wire.ReadFile(c.ClientKey)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("its key (LOCKD_CLIENT_KEY): %w", err)
 		}
 		pair, err := tls.X509KeyPair(cert, key)
 		if err != nil {

@@ -10,7 +10,6 @@ import (
 
 	"lockd/api"
 	"lockd/client/internal/wire"
-	"lockd/internal/textfile"
 	"lockd/internal/usertoken"
 )
 
@@ -21,11 +20,7 @@ func readCredentials(source string) (*api.Credentials, error) {
 	if !bytes.HasPrefix(text, []byte("{")) {
 		var err error
 		if text, err = wire.ReadFile(source); err != nil {
-			mayBeSecret := strings.Contains(source, usertoken.Prefix) || len(source) > maxNameBytes
-			if mayBeSecret && !errors.Is(err, textfile.ErrNotText) {
-				err = errors.New("this is neither a readable file nor the content of one; " + advice)
-			}
-			return nil, fmt.Errorf("credentials: %w", err)
+			return nil, fmt.Errorf("credentials (LOCKD_CREDENTIALS): %w; %s", err, advice)
 		}
 		what = source
 	}

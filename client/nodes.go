@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"lockd/client/internal/wire"
+	"lockd/internal/hostname"
 )
 
 // nodes chooses the node for the next attempt, by the rule in clients/DESIGN.md. It avoids nodes that have
@@ -336,7 +337,7 @@ func canonicalURL(raw string) string {
 	if err != nil || strings.HasPrefix(raw, wire.SocketScheme) {
 		return raw
 	}
-	u.Host = strings.ToLower(u.Host)
+	u.Host = hostname.Canonical(u.Host)
 	u.Path = strings.TrimRight(u.Path, "/")
 	return u.String()
 }

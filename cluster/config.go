@@ -43,7 +43,9 @@ type Config struct {
 	// ClientURL is where this node serves clients. The other members learn it from the
 	// log.
 	ClientURL string
-	Version   string
+	// Hosts are the names and addresses in its certificates for clients.
+	Hosts   []string
+	Version string
 	// KeyIDs returns the public ids of the cluster keys, and CertificateValidity the validity of the
 	// certificate of the client port. Status shows them. Both may be nil, and must not block.
 	KeyIDs              func() []string

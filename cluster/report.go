@@ -37,6 +37,7 @@ type memberReport struct {
 
 	Obstacles []Obstacle `json:"obstacles,omitempty"`
 	Trying    bool       `json:"trying,omitempty"`
+	Hosts     []string   `json:"hosts,omitempty"`
 
 	memberSetup
 	leader.ClockReport
@@ -84,7 +85,7 @@ func (n *Node) collectReports(ctx context.Context, servers []raft.Server) map[ra
 	return reports
 }
 
-func (n *Node) ownReport(withObstacles bool) memberReport {
+func (n *Node) ownReport(isFull bool) memberReport {
 	local, notReady := n.replica, n.notReady()
 	report := memberReport{
 		ClientURL: n.config.ClientURL, Version: n.config.Version, Level: local.Level(), MaxLevel: gate.MaxLevel,
@@ -99,7 +100,10 @@ func (n *Node) ownReport(withObstacles bool) memberReport {
 		report.ContactMS = new(max(0, time.Since(heard).Milliseconds()))
 	}
 	report.Sync, report.Stalled = local.DiskTimes()
-	if withObstacles && n.config.Obstacles != nil {
+	if isFull {
+		report.Hosts = n.config.Hosts
+	}
+	if isFull && n.config.Obstacles != nil {
 		report.Obstacles, report.Trying = n.config.Obstacles()
 	}
 	return report

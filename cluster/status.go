@@ -52,6 +52,8 @@ type Obstacle struct {
 type MemberStatus struct {
 	ID        string
 	ClientURL string
+	// Hosts are those of its Config. They are empty if it did not answer.
+	Hosts []string
 	// Suffrage is "voter" or "nonvoter".
 	Suffrage string
 	// State is what the registry of members says. It is empty if the member is not recorded.
@@ -145,7 +147,7 @@ func (n *Node) Status(ctx context.Context) Status {
 			m.Suffrage = "voter"
 		}
 		if r, answered := reports[server.ID]; answered {
-			m.Healthy, m.ClientURL, m.Version = true, r.ClientURL, r.Version
+			m.Healthy, m.ClientURL, m.Hosts, m.Version = true, r.ClientURL, r.Hosts, r.Version
 			m.AppliedLag = commit - min(commit, r.Applied)
 			m.Role, m.Term, m.Disk, m.Level, m.MaxLevel = r.Role, r.Term, (*Disk)(r.Disk), r.Level, r.MaxLevel
 			m.Sync, m.Stalled, m.NotReady, m.RoundTrip = r.Sync, r.Stalled, r.NotReady, n.peers.RoundTrip(server.ID)

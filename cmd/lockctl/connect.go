@@ -96,6 +96,9 @@ func checkConnectionFlags(c *cli.Context, config client.Config) error {
 	if len(config.Addrs) == 0 || slices.ContainsFunc(config.Addrs, isTLS) || comparesClusters(c) {
 		return nil
 	}
+	if (client.Config{Addrs: config.Addrs}).Validate() != nil {
+		return nil // client.New refuses them, without repeating what may be a secret
+	}
 	for _, flag := range []string{"cacert", "client-cert", "client-key"} {
 		goesIntoFile := flag == "cacert" && slices.Contains(credentialsWriters, c.Command.HelpName)
 		if c.IsSet(flag) && !goesIntoFile {

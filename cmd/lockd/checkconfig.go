@@ -46,6 +46,9 @@ func (p *program) checkConfigCommand() *cli.Command {
 // there is none, it prints the addresses that lockd has derived.
 func (p *program) checkConfig(ctx context.Context, n *node) error {
 	c := n.config
+	if err := c.RequireFiles("cluster-key"); err != nil {
+		return errors.Join(err, n.loadCertificate())
+	}
 	fmt.Fprintf(p.stdout, "data directory: %s\ncluster key:    %s\n", c.DataDir, c.KeyPath())
 	var problems []error
 	for _, mistake := range c.Warnings { // first, because an ignored setting may cause the others

@@ -90,7 +90,8 @@ func onUsageError(_ *cli.Context, err error, _ bool) error {
 func (p *program) setupCommand(command *cli.Command, write func(*cli.Context, *enroll.Dir) error) *cli.Command {
 	loader := &config.Loader{Installation: p.installation, Setup: true}
 	command.Flags = config.WithBooleanWords(append(command.Flags, &cli.BoolFlag{
-		Name: "force", Usage: "continue even if a node contacts this machine, or has a different cluster key",
+		Name:  "force",
+		Usage: "continue even if a node contacts this machine, has a different cluster key, or is in --initial-cluster",
 	}))
 	command.Flags, command.OnUsageError = append(loader.Flags(), command.Flags...), onUsageError
 	command.Action = func(c *cli.Context) error {

@@ -70,14 +70,14 @@ func run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 	}
 }
 
-// withoutSecrets also hides a join token among args. Only its checksum tells it from a name.
+// withoutSecrets hides a join token among args. Only its checksum tells it from a name.
 func withoutSecrets(text string, args []string) string {
 	for _, arg := range args {
 		if _, err := clusterkey.ParseToken(arg); err == nil {
 			text = strings.ReplaceAll(text, arg, secret.Hide(arg))
 		}
 	}
-	return secret.Mask(text)
+	return text
 }
 
 // explainFailure does not blame the disk if this user may not use the data directory.

@@ -41,7 +41,7 @@ func (p *program) load(c *cli.Context, loader *config.Loader) (*node, error) {
 		}
 	}
 	n := p.newNode(settings)
-	return n, n.loadCertificate()
+	return n, cmp.Or(settings.RequireFiles("cluster-key"), n.loadCertificate())
 }
 
 func (p *program) newNode(c *config.Config) *node {
@@ -53,6 +53,9 @@ func (p *program) newNode(c *config.Config) *node {
 // loadCertificate reads the files of --tls-cert and --tls-key, if there are any.
 func (n *node) loadCertificate() (err error) {
 	if port := &n.config.Client; port.TLSCert != "" {
+		if err := n.config.RequireFiles("tls-cert", "tls-key"); err != nil {
+			return err
+		}
 		if n.certificate, err = daemon.LoadCertificate(port.TLSCert, port.TLSKey); err != nil {
 			return fmt.Errorf("%w: %w", config.ErrUsage, err)
 		}
@@ -70,7 +73,7 @@ func (n *node) checkCertificate() error {
 }
 
 func (n *node) checkCertificateNames() error {
-	if err := n.certificate.Check(n.config.Client.URL); err != nil {
+	if err := n.certificate.Check(&n.config.Client); err != nil {
 		return fmt.Errorf("%w; %s", err, daemon.CertificateRemedy)
 	}
 	return nil

@@ -30,6 +30,7 @@ const (
 	clusterkey = "internal/clusterkey"
 	lasterror  = "internal/lasterror"
 	duration   = "internal/duration"
+	hostname   = "internal/hostname"
 	joblease   = "internal/joblease"
 	memberid   = "internal/memberid"
 	waitgroup  = "internal/waitgroup"
@@ -111,8 +112,8 @@ var layers = map[string]layer{
 	},
 	"transport/httpapi": {
 		inside: []string{
-			"api", "cluster", "fsm/access", "fsm/membership", "gate", "web", backup, cilog, memberid, usertoken,
-			waitgroup,
+			"api", "cluster", "fsm/access", "fsm/membership", "gate", "web", backup, cilog, hostname, memberid,
+			usertoken, waitgroup,
 		},
 		outside: []string{hclog, prom},
 		never:   []string{"log/slog"},
@@ -147,6 +148,7 @@ var layers = map[string]layer{
 	"metrics": {inside: []string{"api", "cluster", "fsm", "gate", memberid}, outside: []string{prom}},
 	"web":     {never: []string{"net/http"}},
 	cilog:     {never: []string{"net", "os", "log", "log/slog"}},
+	hostname:  {never: []string{"os", "log", "log/slog"}},
 	secret:    {never: []string{"net", "os", "log", "log/slog"}},
 	textfile: {
 		outside: []string{"golang.org/x/text/encoding/unicode", "golang.org/x/text/transform"},
@@ -157,7 +159,7 @@ var layers = map[string]layer{
 		never:  []string{"net/http", "os", "log"}, // it needs log/slog to hide its secrets from a logger
 	},
 	"client": {
-		inside:  []string{"api", joblease, patience, refusal, secret, socket, textfile, usertoken, waitgroup},
+		inside:  []string{"api", hostname, joblease, patience, refusal, secret, socket, textfile, usertoken, waitgroup},
 		outside: []string{"github.com/coder/websocket", "golang.org/x/text/unicode/norm", xsys},
 		never:   []string{"log"},
 	},
@@ -195,7 +197,9 @@ var layers = map[string]layer{
 	ctl + "why": {
 		inside: []string{"api", "client", ctl + "advice", ctl + "render", ctl + "locks"}, never: []string{"log"},
 	},
-	ctl + "health": {inside: []string{"api", "client", ctl + "render", ctl + "exit"}, never: []string{"log"}},
+	ctl + "health": {
+		inside: []string{"api", "client", ctl + "render", ctl + "exit", hostname}, never: []string{"log"},
+	},
 	ctl + "advice": {
 		outside: []string{"github.com/xrash/smetrics"},
 		inside:  []string{"api", "client", ctl + "render", ctl + "locks", ctl + "exit", "fsm/access", refusal},
@@ -206,7 +210,7 @@ var layers = map[string]layer{
 		never:  []string{"log"},
 	},
 	ctl + "render": {
-		inside:  []string{"api", "client", ctl + "locks", ctl + "lazyregexp", cilog, refusal, secret},
+		inside:  []string{"api", "client", ctl + "locks", ctl + "lazyregexp", cilog, refusal},
 		outside: []string{"github.com/mattn/go-runewidth", "golang.org/x/term"},
 		never:   []string{"log"},
 	},
@@ -223,7 +227,8 @@ var layers = map[string]layer{
 		never:   []string{"net", "net/http", "log/slog"},
 	},
 	"cmd/lockd/internal/config": {
-		inside:  []string{"cluster", "cluster/datadir", "transport/peer/bootstrap", duration, memberid, secret, textfile},
+		inside: []string{"cluster", "cluster/datadir", "transport/peer/bootstrap", duration, hostname, memberid,
+			secret, textfile},
 		outside: []string{cli, yaml, hclog},
 		never:   []string{"net/http", "os/exec", "syscall", "log/slog"},
 	},
@@ -240,7 +245,8 @@ var layers = map[string]layer{
 			"internal/logdedupe", "metrics", "transport/httpapi", "transport/peer",
 			"transport/peer/addressbook", "transport/peer/bootstrap", "transport/peer/clonecheck",
 			"internal/othercluster",
-			"cmd/lockd/internal/host", applyguard, attributes, clusterkey, lasterror, memberid, socket, textfile},
+			"cmd/lockd/internal/host", applyguard, attributes, clusterid, clusterkey, hostname, lasterror, memberid,
+			socket, textfile},
 		outside: []string{hclog, prom, xsys, "github.com/coreos/go-systemd/v22/daemon"},
 		never:   []string{"os/exec", "log/slog"},
 	},

@@ -9,6 +9,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"lockd/internal/hostname"
 )
 
 // noDomain is a domain that cannot exist (RFC 6761). A CA may sign any name of a type for which it lists no
@@ -26,8 +28,8 @@ var privateNetworks = []netip.Prefix{
 	netip.MustParsePrefix("fc00::/7"),
 }
 
-// IsPrivate reports whether each result of ConstrainedAuthority permits ip, whatever its hosts were.
-func IsPrivate(ip netip.Addr) bool {
+// isPrivateIP reports whether each result of ConstrainedAuthority permits ip, whatever its hosts were.
+func isPrivateIP(ip netip.Addr) bool {
 	return slices.ContainsFunc(privateNetworks, func(network netip.Prefix) bool { return network.Contains(ip) })
 }
 
@@ -60,7 +62,7 @@ func permittedNetworks(hosts []string) (networks []*net.IPNet) {
 	prefixes := slices.Clone(privateNetworks)
 	for _, host := range hosts {
 		if ip, err := netip.ParseAddr(host); err == nil {
-			if ip = ip.Unmap().WithZone(""); !IsPrivate(ip) {
+			if ip = ip.Unmap().WithZone(""); !isPrivateIP(ip) {
 				prefixes = append(prefixes, hostNetwork(ip))
 			}
 		}
@@ -85,7 +87,7 @@ func hostNetwork(ip netip.Addr) netip.Prefix {
 func domainConstraints(hosts []string) (permitted, excluded []string) {
 	permitted = []string{"localhost"}
 	for _, host := range hosts {
-		name := strings.ToLower(strings.TrimSuffix(host, "."))
+		name := hostname.Canonical(host)
 		if isDNSName(strings.TrimPrefix(name, "*.")) {
 			permitted = append(permitted, strings.TrimPrefix(name, "*"))
 		}

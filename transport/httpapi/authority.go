@@ -25,14 +25,15 @@ func (h *authorityHandler) serveOriginal(x *exchange, _ *request) *api.Problem {
 	return x.write(http.StatusOK, 0, api.ContentPEM, text)
 }
 
-// serveConstrained serves a copy that permits the hosts of this node and the addresses of all members. It needs no
-// quorum. Of a member that does not respond, it knows only the peer address.
+// serveConstrained serves a copy that permits the hosts of all members. It needs no quorum.
+// Of a member that does not respond, it knows only the peer address.
 func (h *authorityHandler) serveConstrained(x *exchange, _ *request) *api.Problem {
 	if h.Membership == nil {
 		return noAuthority()
 	}
 	hosts := slices.Clone(h.Hosts)
 	for _, m := range h.Node.Status(x.r.Context()).Members {
+		hosts = append(hosts, m.Hosts...)
 		if u, err := url.Parse(m.ClientURL); err == nil && u.Host != "" {
 			hosts = append(hosts, u.Hostname())
 		}

@@ -128,6 +128,8 @@ type Config struct {
 	// OwnAuthority reports whether the certificate at ClientURL comes from Membership.ClientAuthority. It is nil
 	// if the client port does not speak TLS.
 	OwnAuthority func() bool
+	// Founders is the number of members with which the cluster is meant to begin. It may be zero.
+	Founders int
 	// RequireToken refuses requests without a token even if the cluster is open, and while the node
 	// has not yet applied the entry that closed it.
 	RequireToken bool

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"lockd/api"
+	"lockd/internal/hostname"
 	"lockd/transport/httpapi/internal/admission"
 )
 
@@ -28,8 +29,7 @@ func checkHost(r *http.Request, address string, known []string, logger hclog.Log
 	if r.TLS != nil || admission.IsLocal(r) {
 		return nil
 	}
-	host := (&url.URL{Host: r.Host}).Hostname()
-	host = strings.ToLower(strings.TrimSuffix(host, "."))
+	host := hostname.Canonical((&url.URL{Host: r.Host}).Hostname())
 	_, err := netip.ParseAddr(host)
 	_, domain, _ := strings.Cut(host, ".")
 	if err == nil || !strings.Contains(host, ".") ||

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"lockd/internal/secret"
 	"lockd/internal/textfile"
 )
 
@@ -38,11 +39,13 @@ func (t *Transport) recentToken() string {
 // ReadFile returns the content of a settings file: a token, a certificate or a key. A pipe
 // could block forever, and cannot be read again for the next connection, so ReadFile refuses
 // everything but regular files. It decodes the text as package textfile does.
+//
+// Its error repeats name only if there is such a file.
 func ReadFile(name string) ([]byte, error) {
 	info, err := os.Stat(name)
 	switch {
 	case err != nil:
-		return nil, err
+		return nil, secret.WithoutPath(err)
 	case !info.Mode().IsRegular():
 		return nil, fmt.Errorf("%s is not a regular file; copy its content into one", name)
 	}
@@ -57,7 +60,7 @@ func ReadToken(file string) (string, error) {
 	}
 	raw, err := ReadFile(file)
 	if err != nil {
-		return "", fmt.Errorf("token file: %w", err)
+		return "", fmt.Errorf("token file (LOCKD_TOKEN_FILE): %w", err)
 	}
 	token := string(bytes.TrimSpace(raw))
 	isForbidden := func(r rune) bool { return r <= ' ' || r > '~' }

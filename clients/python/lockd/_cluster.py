@@ -16,7 +16,6 @@ from urllib.parse import urlsplit
 from ._errors import Error
 from ._text import decode, read_bytes
 
-SECRET = re.compile(r"lockd_[\w-]{48}|lockd_key_[0-9a-f]{8}\.|PRIVATE KEY-----")
 LOCAL_CLUSTER = ["http://127.0.0.1:7410", "http://127.0.0.1:7420", "http://127.0.0.1:7430"]
 MAX_LANES = 8
 REREAD = 1.0  # how often the credentials and the CA file are read while the nodes accept them
@@ -41,7 +40,7 @@ def read_credentials(source: str) -> dict[str, Any]:
         return {**found, "token": found["token"]}
     except (OSError, ValueError, KeyError, TypeError) as error:
         why = getattr(error, "strerror", "cut off or invalid")  # never the token
-    raise Error(f"credentials: {why}; use the file that `lockctl user add` has written, or its content")
+    raise Error(f"credentials (LOCKD_CREDENTIALS): {why}; use the file that `lockctl user add` has written, or its content")
 
 
 def new_context(cafile: str | None = None, cadata: str | None = None) -> ssl.SSLContext:
@@ -76,15 +75,21 @@ def without_lane(address: str) -> str:
 def check_addresses(listed: str | Sequence[str], has_token: bool) -> list[str]:
     if isinstance(listed, str):
         listed = listed.replace(",", " ").split()
-    if any("@" in address or SECRET.search(address) for address in listed):
+    return list(dict.fromkeys(check_address(address, has_token) for address in listed))
+
+
+def check_address(address: str, has_token: bool) -> str:
+    """Returns the address with its host in lower case and without a final dot. Only a valid one appears in an error."""
+    if "@" in address:
         raise Error("an address contains a user, a password or a token: put the token into the credentials")
-    for address in listed:
-        url = urlsplit(address)
-        if url.scheme not in ("http", "https") or not url.hostname:
-            raise Error(f"the address {address} is not a URL such as https://10.0.0.1:7410")
-        if has_token and url.scheme == "http" and not is_loopback(url.hostname):
-            raise Error(f"anyone on the path to {address} could read the token: use https://")
-    return list(dict.fromkeys(without_lane(address).rstrip("/") for address in listed))
+    url = urlsplit(without_lane(address))
+    if url.scheme not in ("http", "https") or not url.hostname or url.query:
+        raise Error("an address is not a URL such as https://10.0.0.1:7410")
+    host = url.netloc if url.netloc.startswith("[") else re.sub(r"\.(?=:|$)", "", url.netloc.lower())
+    url = url._replace(netloc=host, path=url.path.rstrip("/"))
+    if has_token and url.scheme == "http" and not is_loopback(url.hostname or ""):
+        raise Error(f"anyone on the path to {address} could read the token: use https://")
+    return url.geturl()
 
 
 class Cluster:
@@ -98,8 +103,6 @@ class Cluster:
         self.given = check_addresses(own or found.get("addresses") or LOCAL_CLUSTER, bool(self._token))
         self.addresses = self.given  # also those that were learned, and lanes
         self._ca_file = os.getenv("LOCKD_CACERT", "")
-        if SECRET.search(self._ca_file):
-            raise Error("LOCKD_CACERT contains a secret: a file name belongs there")
         self._ca = self._read_ca(found)
         self.tls = self._trust(self._ca) if self._ca_file or self._ca else None
         if not self.tls and any(urlsplit(address).scheme == "https" for address in self.given):
@@ -108,7 +111,11 @@ class Cluster:
         self.voters: list[str] = []  # in lower case
 
     def _read_ca(self, credentials: dict[str, Any]) -> bytes:
-        return read_bytes(self._ca_file) if self._ca_file else (credentials.get("ca") or "").encode()
+        try:
+            return read_bytes(self._ca_file) if self._ca_file else (credentials.get("ca") or "").encode()
+        except OSError as error:
+            number = error.errno or 0  # its text repeats the value, which may be a secret
+        raise OSError(number, os.strerror(number), "LOCKD_CACERT")
 
     def _trust(self, ca: bytes) -> ssl.SSLContext:
         return trust(self._ca_file, ca) if self._ca_file else new_context(cadata=ca.decode())

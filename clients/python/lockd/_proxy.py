@@ -86,4 +86,4 @@ def proxy_for(node: SplitResult) -> Proxy | None:
 def covers(entry: str, host: str) -> bool:
     with suppress(ValueError):
         return ipaddress.ip_address(host) in ipaddress.ip_network(entry.strip("[]"), strict=False)
-    return entry == "*" or ("." + host).endswith("." + entry.lstrip("*."))
+    return entry == "*" or ("." + host).endswith("." + entry.lstrip("*.").rstrip("."))

@@ -38,7 +38,6 @@ const REREAD_MS = 1000;
 /** The same for the API token, unless a node has refused it. */
 const REREAD_TOKEN_MS = 100;
 /** Matches an API token, a cluster key and a private key. */
-const SECRET = /lockd_[\w-]{48}|lockd_key_[0-9a-f]{8}\.|PRIVATE KEY-----/;
 /** Only proxies have paths. */
 const NODE_URL = /^https:\/\/([\w.-]+|\[[0-9a-f:.]+\])(:\d{1,5})?$/i;
 /** After these, another node or a later attempt may succeed. */
@@ -71,7 +70,20 @@ function readCredentials(source: string): Json {
   } catch (error) {
     why = error instanceof LockdError ? error.message : ((error as NodeJS.ErrnoException).code ?? why);
   }
-  throw new LockdError(`credentials: ${why}; use the file that \`lockctl user add\` has written, or its content`);
+  throw new LockdError(
+    `credentials (LOCKD_CREDENTIALS): ${why}; use the file that \`lockctl user add\` has written, or its content`);
+}
+
+/** Its error does not repeat a name that leads to no file, because that may be a secret. */
+function readCA(path: string): string {
+  let code;
+  try {
+    return readText(path);
+  } catch (error) {
+    if (error instanceof LockdError) throw error;
+    code = (error as NodeJS.ErrnoException).code;
+  }
+  throw new LockdError(`LOCKD_CACERT: cannot open the file: ${code}`);
 }
 
 /** Reports whether the PEM text has only CAs that come from a cluster key. Only members can make their certificates. */
@@ -94,19 +106,23 @@ function checkCertificates(pem: string): string {
 /** The time in a lock's queue says nothing about the link. */
 const wasQueued = (response: Json): boolean => "wait_left_ms" in response || "waited_ms" in response;
 
-function checkAddresses(addresses: string[], hasToken: boolean): string[] {
-  if (addresses.some((address) => address.includes("@") || SECRET.test(address))) {
+/** Returns the address with its host in lower case and without a final dot. Only a valid one appears in an error. */
+function checkAddress(given: string, hasToken: boolean): string {
+  if (given.includes("@")) {
     throw new LockdError("an address contains a user, a password or a token: put the token into the credentials");
   }
-  for (const address of addresses) {
-    if (!/^https?:\/\//.test(address) || !URL.canParse(address)) {
-      throw new LockdError(`the address ${address} is not a URL such as https://10.0.0.1:7410`);
-    }
-    if (hasToken && address.startsWith("http:") && !isLoopback(new URL(address).hostname)) {
-      throw new LockdError(`anyone on the path to ${address} could read the token: use https://`);
-    }
+  if (!/^https?:\/\/[^?]*$/i.test(given) || !URL.canParse(given)) {
+    throw new LockdError("an address is not a URL such as https://10.0.0.1:7410");
   }
-  return [...new Set(addresses.map((address) => address.replace(/\/+$/, "")))];
+  const address = given.replace(/^\w+:\/\/[^/:]*/, (start) => start.toLowerCase().replace(/\.$/, ""));
+  if (hasToken && address.startsWith("http:") && !isLoopback(new URL(address).hostname)) {
+    throw new LockdError(`anyone on the path to ${address} could read the token: use https://`);
+  }
+  return address.replace(/\/+$/, "");
+}
+
+function checkAddresses(addresses: string[], hasToken: boolean): string[] {
+  return [...new Set(addresses.map((address) => checkAddress(address, hasToken)))];
 }
 
 function mayBeApplied(failure: unknown): boolean {
@@ -151,10 +167,7 @@ export class Cluster {
     const found = this.#credentials ? readCredentials(this.#credentials) : {};
     this.#token = found.token;
     // A Buffer, because Node would take an empty string for its own authorities.
-    if (SECRET.test(LOCKD_CACERT ?? "")) {
-      throw new LockdError("LOCKD_CACERT contains a secret: a file name belongs there");
-    }
-    this.#ca = LOCKD_CACERT ? Buffer.from(readText(LOCKD_CACERT)) : found.ca;
+    this.#ca = LOCKD_CACERT ? Buffer.from(readCA(LOCKD_CACERT)) : found.ca;
     this.#caFile = LOCKD_CACERT;
     const own = addresses?.length ? addresses : LOCKD_ADDR?.match(/[^,\s]+/g);
     this.#hasOwnAddresses = Boolean(own);

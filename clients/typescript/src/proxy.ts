@@ -29,7 +29,7 @@ function variable(name: string): [string, string] {
 
 function covers(entry: string, host: string): boolean {
   const [network, bits] = bare(entry).split("/");
-  if (!isIP(network)) return entry === "*" || `.${host}`.endsWith(`.${entry.replace(/^[*.]+/, "")}`);
+  if (!isIP(network)) return entry === "*" || `.${host}`.endsWith(`.${entry.replace(/^[*.]+|\.$/g, "")}`);
   const [list, family] = [new BlockList(), isIP(network) === 4 ? "ipv4" : "ipv6"] as const;
   const most = family === "ipv4" ? 32 : 128;
   list.addSubnet(network, /^\d+$/.test(bits) ? Math.min(Number(bits), most) : most, family);

@@ -69,6 +69,8 @@ func explainValue(flags []cli.Flag, text string) string {
 	}
 	advice := "write a whole number"
 	switch {
+	case match[2] == "token": // the value may be an API token
+		return "--token takes the number of a fencing token. An API token belongs in --credentials"
 	case isDurationFlag(findFlag(flags, match[2])):
 		advice = "write a duration such as 90s, 10m, 2h30m or 1d, of less than 290 years"
 	case match[3] != "parse error":

@@ -18,6 +18,7 @@ import (
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/render"
+	"lockd/internal/hostname"
 )
 
 const (
@@ -168,7 +169,7 @@ func findClosedPort(ctx context.Context, given []string, s *api.Status) string {
 
 func isLoopback(address string) bool {
 	u, err := url.Parse(address)
-	return err == nil && (u.Hostname() == "localhost" || net.ParseIP(u.Hostname()).IsLoopback())
+	return err == nil && hostname.IsLoopback(u.Hostname())
 }
 
 // findObstacles returns what the members know to fail a new connection, now or within the time ahead.

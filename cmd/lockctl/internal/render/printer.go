@@ -10,7 +10,6 @@ import (
 
 	"lockd/api"
 	"lockd/internal/cilog"
-	"lockd/internal/secret"
 )
 
 // The values of --output.
@@ -44,7 +43,7 @@ func (p *Printer) Say(format string, args ...any) {
 			args[i] = ErrorText(err)
 		}
 	}
-	text := JoinFunc(strings.Split(secret.Mask(fmt.Sprintf(format, args...)), "\n"), "\n", Printable)
+	text := JoinFunc(strings.Split(fmt.Sprintf(format, args...), "\n"), "\n", Printable)
 	verdict, _, _ := strings.Cut(text, ":")
 	fmt.Fprintln(p.Stderr, "lockctl:", p.ErrScreen.Paint(Colours[verdict], verdict)+text[len(verdict):])
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockd/internal/hostname"
 	"lockd/transport/peer/bootstrap"
 )
 
@@ -42,6 +43,12 @@ func (c *Config) IsExposed() bool {
 // SpeaksTLS reports whether the client port uses TLS. The addresses must be resolved.
 func (p *ClientPort) SpeaksTLS() bool {
 	return p.TLSCert != "" || !p.Insecure && !IsLoopback(p.Listen)
+}
+
+// Host returns the host in URL. It is empty until the addresses are resolved.
+func (p *ClientPort) Host() string {
+	_, host, _ := strings.Cut(p.URL, "://")
+	return (&url.URL{Host: host}).Hostname()
 }
 
 // HasAddress reports whether the port has an address to advertise or to listen on.
@@ -105,9 +112,9 @@ func (p *ClientPort) resolve(peerAddress string) error {
 		return refuse("advertise", "--advertise %s: clients beyond loopback use TLS, so give https://%s, "+
 			"or let them speak plain HTTP with --insecure", p.Advertise, u.Host)
 	}
-	p.URL = u.Scheme + "://" + u.Host
+	p.URL = u.Scheme + "://" + hostname.Canonical(u.Host)
 	for _, name := range []string{u.Hostname(), host, peerHost} {
-		if name = strings.ToLower(name); name != "" && !slices.Contains(p.Hosts, name) {
+		if name = hostname.Canonical(name); name != "" && !slices.Contains(p.Hosts, name) {
 			p.Hosts = append(p.Hosts, name)
 		}
 	}
@@ -122,16 +129,8 @@ func isUnspecified(host string) bool {
 	return err == nil && ip.IsUnspecified()
 }
 
-// IsLoopback looks at a HOST:PORT. It trusts no name except localhost, because others may come to
-// resolve to another address.
+// IsLoopback is hostname.IsLoopback for a HOST:PORT.
 func IsLoopback(address string) bool {
 	host, _, err := net.SplitHostPort(address)
-	if err != nil {
-		return false
-	}
-	if host == "localhost" {
-		return true
-	}
-	ip, err := netip.ParseAddr(host)
-	return err == nil && ip.Unmap().IsLoopback()
+	return err == nil && hostname.IsLoopback(host)
 }

@@ -2,16 +2,22 @@ package config
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
 	"math"
 	"net"
 	"net/netip"
 	"net/url"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/hashicorp/go-hclog"
 
+	"lockd/internal/hostname"
 	"lockd/internal/memberid"
 	"lockd/internal/secret"
 	"lockd/transport/peer/bootstrap"
@@ -23,7 +29,7 @@ const minMultiplier, maxMultiplier = 0.5, 100
 // check checks what the operator has given, and parses the flags that Config has in another form.
 func (l *Loader) check() error {
 	for _, step := range []func() error{
-		l.refuseSecrets, l.checkValues, l.parseLog, l.config.Client.check, l.config.Peer.check,
+		l.checkValues, l.parseLog, l.config.Client.check, l.config.Peer.check,
 		l.parseMembers, l.parseHosts, l.parseProxies, l.checkTypos, l.checkDev,
 	} {
 		if err := step(); err != nil {
@@ -33,11 +39,18 @@ func (l *Loader) check() error {
 	return nil
 }
 
-// refuseSecrets refuses a secret where the name of its file belongs, because errors and logs repeat that name.
-func (l *Loader) refuseSecrets() error {
-	for name, path := range l.config.paths() {
-		if secret.In(path) {
-			return refuse(name, "--%s is a secret itself: a file name belongs there. Save the secret in a file", name)
+// keyFiles are the settings that name a file which may contain a key.
+var keyFiles = []string{"cluster-key", "tls-cert", "tls-key"}
+
+// RequireFiles returns an error if one of these settings leads to no file. Call it before other errors can repeat
+// the value, which may then be the key itself.
+func (c *Config) RequireFiles(settings ...string) error {
+	paths := c.paths()
+	for _, name := range settings {
+		_, err := os.Stat(paths[name])
+		isHidden := filepath.IsAbs(paths[name]) && errors.Is(err, fs.ErrPermission)
+		if paths[name] != "" && err != nil && !isHidden {
+			return fmt.Errorf("%w: --%s: %w: a file name belongs there", ErrUsage, name, secret.WithoutPath(err))
 		}
 	}
 	return nil
@@ -189,10 +202,10 @@ func parseMemberList(flag string, list []string) ([]bootstrap.Member, error) {
 				flag, item, memberid.BrokenRule(name), nameAdvice(name))
 		case names[name]:
 			return nil, refuse(flag, "--%s: the name %s appears twice", flag, name)
-		case addresses[address]:
+		case addresses[hostname.Canonical(address)]:
 			return nil, refuse(flag, "--%s: two nodes have the address %s", flag, address)
 		}
-		names[name], addresses[address] = true, true
+		names[name], addresses[hostname.Canonical(address)] = true, true
 		members = append(members, bootstrap.Member{Name: name, Address: address})
 	}
 	return members, nil

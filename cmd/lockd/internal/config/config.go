@@ -50,10 +50,8 @@ type ClientPort struct {
 	Listen, Advertise string
 	// URL is the scheme and the host of Advertise. It is empty until the addresses are resolved.
 	URL string
-	// Hosts are the names by which clients may call this node, in lower case.
-	Hosts []string
-	// AllowedHosts are those of Hosts that come from --allow-host.
-	AllowedHosts    []string
+	// Hosts are the names by which clients may call this node, in their canonical form.
+	Hosts           []string
 	Proxies         []netip.Prefix
 	Insecure        bool
 	TLSCert, TLSKey string

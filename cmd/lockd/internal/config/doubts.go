@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/urfave/cli/v2"
+
+	"lockd/cluster/datadir"
 )
 
 // pathSettings name a file or a directory.
@@ -25,6 +27,9 @@ func (l *Loader) doubtPaths(c *cli.Context) {
 			continue
 		}
 		absolute, _ := filepath.Abs(path) // it is only shown
+		if slices.Contains(keyFiles, name) && !datadir.Exists(path) {
+			absolute = "missing" // see RequireFiles
+		}
 		isFromFile := source.File != "" && !slices.Contains(source.Given(), name)
 		switch {
 		case strings.HasPrefix(path, "~"), strings.HasPrefix(path, "$"):

@@ -4,6 +4,8 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
+
+	"lockd/internal/hostname"
 )
 
 // parseHosts parses --allow-host. The node serves every IP address anyway, but the certificate that it
@@ -16,7 +18,6 @@ func (l *Loader) parseHosts() error {
 				text, hostAdvice(text))
 		}
 		l.config.Client.Hosts = append(l.config.Client.Hosts, host)
-		l.config.Client.AllowedHosts = append(l.config.Client.AllowedHosts, host)
 	}
 	return nil
 }
@@ -27,7 +28,7 @@ func parseHost(text string) (host string, ok bool) {
 		return ip.String(), true
 	}
 	ok = text != "" && !strings.ContainsAny(text, ":/ ") && !strings.Contains(strings.TrimPrefix(text, "*."), "*")
-	return strings.ToLower(strings.TrimSuffix(text, ".")), ok
+	return hostname.Canonical(text), ok
 }
 
 // parseIPHost parses an IP address with or without brackets, port and zone. It drops the port and the

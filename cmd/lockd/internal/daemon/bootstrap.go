@@ -25,7 +25,7 @@ func (d *daemon) decideCluster(ctx context.Context, id string, keys *enroll.KeyF
 		return nil, host.ExplainListen("--listen", err)
 	}
 	if c.Client.SpeaksTLS() {
-		listener = newCertificateSelector(&c.Client, d.process.Certificate, keys.Current).listener(listener)
+		listener = newClientTLS(&c.Client, d.process.Certificate, keys.Current).listener(listener)
 	}
 	server := &http.Server{
 		Handler:     httpapi.Waiting(c.Name, func() string { return waiting.Load().(string) }, nil),

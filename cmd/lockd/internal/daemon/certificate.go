@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"lockd/cmd/lockd/internal/config"
 )
 
 const (
@@ -49,8 +51,11 @@ func LoadCertificate(cert, key string) (*Certificate, error) {
 	return c, c.reload()
 }
 
-// latest returns the certificate for a new connection.
+// latest returns the certificate for a new connection, or nil if c is nil.
 func (c *Certificate) latest() *tls.Certificate {
+	if c == nil {
+		return nil
+	}
 	last, now := c.checked.Load(), time.Now()
 	isDue := last == nil || now.Sub(*last) >= certificateCheck
 	if isDue && c.checked.CompareAndSwap(last, &now) && c.haveChanged() {
@@ -124,30 +129,31 @@ func validityOf(chain *tls.Certificate) (from, until time.Time) {
 }
 
 // Check reads the files. It returns an error if a node could not start with them, or if the certificate is of no
-// use to clients whatever the date is. address is the node's client URL. c may be nil.
-func (c *Certificate) Check(address string) error {
+// use to clients whatever the date is. c may be nil.
+func (c *Certificate) Check(port *config.ClientPort) error {
 	if c == nil {
 		return nil
 	}
-	return c.check(address, false)
+	return c.check(port, false)
 }
 
-// check is Check. If mustNameAddress is false, a certificate for other DNS names is good, because the callers at
-// address then get one of the cluster's own CA.
-func (c *Certificate) check(address string, mustNameAddress bool) error {
+// check is Check. If mustNameAddress is false, a certificate for other hosts is good if the callers at the node's
+// client URL get one of the cluster's own CA.
+func (c *Certificate) check(port *config.ClientPort, mustNameAddress bool) error {
 	pair, err := readKeyPair(c.cert, c.key)
 	if err != nil {
 		return fmt.Errorf("the next start would fail at --tls-cert %s, --tls-key %s: %w", c.cert, c.key, err)
 	}
 	leaf := pair.Leaf
-	needsAddress := mustNameAddress || len(leaf.DNSNames) == 0
-	if needsAddress && strings.HasPrefix(address, "https:") && !namesHostOf(leaf, address) {
+	isUnused := len(leaf.DNSNames) == 0 && !isDefault(leaf, port)
+	needsAddress := mustNameAddress || isUnused || isAdvertised(leaf, port)
+	if needsAddress && strings.HasPrefix(port.URL, "https:") && leaf.VerifyHostname(port.Host()) != nil {
 		names := slices.Clone(leaf.DNSNames)
 		for _, ip := range leaf.IPAddresses {
 			names = append(names, ip.String())
 		}
 		return fmt.Errorf("clients refuse %s, the address that credentials list: --tls-cert %s has %s",
-			address, c.cert, cmp.Or(strings.Join(names, ", "), "no subjectAltName"))
+			port.URL, c.cert, cmp.Or(strings.Join(names, ", "), "no subjectAltName"))
 	}
 	if uses := leaf.ExtKeyUsage; len(uses) > 0 && !slices.Contains(uses, x509.ExtKeyUsageServerAuth) &&
 		!slices.Contains(uses, x509.ExtKeyUsageAny) {

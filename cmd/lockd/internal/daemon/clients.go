@@ -13,6 +13,7 @@ import (
 	"lockd/cmd/lockd/internal/enroll"
 	"lockd/gate"
 	"lockd/internal/chans"
+	"lockd/internal/clusterid"
 	"lockd/internal/memberid"
 	"lockd/metrics"
 	"lockd/transport/httpapi"
@@ -59,6 +60,9 @@ func (d *daemon) newAPI(socketPath string) (*httpapi.Server, error) {
 	server.SignInKeys = func() [][]byte { return d.member.Keys.Current().SignInKeys() }
 	server.IsStopping = d.isMovingFleet.Load
 	server.RequireToken = d.requiresAuthentication()
+	if !clusterid.IsRestored(identity.Cluster) {
+		server.Founders = len(d.config.Peer.Founders)
+	}
 	if d.certificates != nil {
 		server.OwnAuthority = d.certificates.advertisesOwnAuthority
 	}

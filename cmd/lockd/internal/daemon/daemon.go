@@ -107,7 +107,7 @@ type daemon struct {
 	listener net.Listener // for clients
 	socket   net.Listener // for administrators; nil if there is none
 	// certificates is nil if the client port speaks plain HTTP.
-	certificates *certificateSelector
+	certificates *clientTLS
 	// beganWithOtherAuthority says that --tls-cert named the client URL's host at the start. Clients may then trust
 	// only its CA, so the next files must name that host, too.
 	beganWithOtherAuthority bool
@@ -188,7 +188,7 @@ func (d *daemon) start(ctx context.Context, dirLock io.Closer) (err error) {
 	d.registry = prometheus.NewRegistry()
 	d.recorder = metrics.NewRecorder(d.registry, time.Now)
 	if port := &d.config.Client; port.SpeaksTLS() {
-		d.certificates = newCertificateSelector(port, d.process.Certificate, d.member.Keys.Current)
+		d.certificates = newClientTLS(port, d.process.Certificate, d.member.Keys.Current)
 		d.beganWithOtherAuthority = !d.certificates.advertisesOwnAuthority()
 	}
 	if d.listener, err = listenClients(d.config.Client.Listen); err != nil {

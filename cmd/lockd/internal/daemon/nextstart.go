@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -30,11 +31,13 @@ func (d *daemon) checkNextStart() (found []cluster.Obstacle) {
 	note(api.ObstacleHost, d.checkHost(next))
 	if port := next.Client; port.TLSCert != "" {
 		files := &Certificate{cert: port.TLSCert, key: port.TLSKey}
-		if err := files.check(port.URL, d.beganWithOtherAuthority); err != nil {
+		err := cmp.Or(next.RequireFiles("tls-cert", "tls-key"), files.check(&port, d.beganWithOtherAuthority))
+		if err != nil {
 			found = append(found, newObstacle(api.ObstacleCertificate, err, CertificateRemedy))
 		}
 	}
-	if err := d.member.Keys.CheckFile(next.KeyPath(), d.checkKeysFit); err != nil {
+	err = cmp.Or(next.RequireFiles("cluster-key"), d.member.Keys.CheckFile(next.KeyPath(), d.checkKeysFit))
+	if err != nil {
 		found = append(found, newObstacle(api.ObstacleKey, err, "copy the file from another member"))
 	}
 	return found

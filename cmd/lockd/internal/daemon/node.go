@@ -91,7 +91,7 @@ func (d *daemon) nodeConfig(dirLock io.Closer) cluster.Config {
 	}
 	node.Closed = d.requiresAuthentication()
 	node.JoinNonce, node.KnownMembers = identity.Nonce, d.member.Others
-	node.ClientURL, node.Version = c.Client.URL, d.process.Version
+	node.ClientURL, node.Hosts, node.Version = c.Client.URL, c.Client.Hosts, d.process.Version
 	node.KeyIDs, node.CertificateValidity = d.member.KeyIDs, d.certificates.validity
 	node.Obstacles = d.obstacles
 	node.Transport, node.Link = d.peers.RaftTransport(), d.peers

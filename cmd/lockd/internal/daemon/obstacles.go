@@ -17,6 +17,7 @@ import (
 	"lockd/cmd/lockd/internal/config"
 	"lockd/cmd/lockd/internal/host"
 	"lockd/internal/chans"
+	"lockd/internal/hostname"
 	"lockd/internal/memberid"
 )
 
@@ -162,7 +163,7 @@ func (d *daemon) learnClientPorts(ctx context.Context) {
 
 func isLoopbackURL(address string) bool {
 	u, err := url.Parse(address)
-	return err != nil || config.IsLoopback(net.JoinHostPort(u.Hostname(), "0"))
+	return err != nil || hostname.IsLoopback(u.Hostname())
 }
 
 func dialClientPort(ctx context.Context, address string) error {

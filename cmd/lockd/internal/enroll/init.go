@@ -23,6 +23,11 @@ func (d *Dir) Init(ctx context.Context) error {
 	if found, err := datadir.ReadIdentity(d.config.DataDir); err == nil && found != nil && found.HasBegun() {
 		return d.repeatInit(ctx, found)
 	}
+	if len(d.config.Peer.Founders) > 1 && !d.Force {
+		return fmt.Errorf("initial-cluster lists other members, and a cluster of this node alone could grant their "+
+			"locks again, so nothing was changed. For a new cluster, start lockd on all of them, without init. "+
+			"To return to theirs, %s", d.rejoinAdvice())
+	}
 	identity, err := d.prepareFounder(ctx, datadir.Identity{Cluster: clusterid.New(), Closed: true}, nil)
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import javax.net.ssl.SNIHostName;
 import javax.net.ssl.SSLParameters;
 
 /** Creates, replaces and closes the pools of one cluster. Keepalives and probes each have their own. */
@@ -108,9 +109,13 @@ final class HttpPools {
     }
 
     private HttpPool create(Call.Kind kind, String name, InetSocketAddress proxy) {
+        var parameters = new SSLParameters();
+        if (name != null) { // an engine by itself sends no name that lacks a dot
+            parameters.setServerNames(List.of(new SNIHostName(name)));
+        }
         return new HttpPool(HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1)
                 .executor(kind == Call.Kind.KEEPALIVE ? threads.forKeepalives() : threads)
-                .sslContext(tls.contextFor(name)).sslParameters(new SSLParameters())
+                .sslContext(tls.contextFor(name)).sslParameters(parameters)
                 .proxy(proxy == null ? HttpClient.Builder.NO_PROXY : ProxySelector.of(proxy))
                 .build());
     }

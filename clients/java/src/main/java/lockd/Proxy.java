@@ -73,7 +73,7 @@ record Proxy(String variable, InetSocketAddress address, String user) {
         byte[] network = literal(parts[0]);
         byte[] address = literal(host);
         if (network.length == 0) {
-            return entry.equals("*") || ("." + host).endsWith("." + entry.replaceFirst("^[*.]+", ""));
+            return entry.equals("*") || ("." + host).endsWith("." + entry.replaceAll("^[*.]+|\\.$", ""));
         }
         int bits = parts.length > 1 && parts[1].matches("\\d{1,3}") ? Integer.parseInt(parts[1]) : Integer.MAX_VALUE;
         return network.length == address.length && new BigInteger(1, network).xor(new BigInteger(1, address))

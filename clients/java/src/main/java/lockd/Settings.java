@@ -7,8 +7,10 @@ import java.net.URI;
 import java.net.URISyntaxException;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
@@ -22,6 +24,8 @@ record Settings(List<String> addresses, String credentials, String token, String
         boolean hasOwnAddresses) {
     private static final List<String> LOCAL_CLUSTER =
             List.of("http://127.0.0.1:7410", "http://127.0.0.1:7420", "http://127.0.0.1:7430");
+    /** Matches the scheme and the host name of a URL. The group lacks the final dot. */
+    private static final Pattern NAME = Pattern.compile("^(\\w+://[\\w.-]+?)\\.?(?=[:/]|$)");
 
     /** Completes what the program has given from the environment. */
     static Settings read(List<String> given, String givenCredentials, Map<String, String> environment) {
@@ -35,12 +39,11 @@ record Settings(List<String> addresses, String credentials, String token, String
         List<String> addresses = checkAddresses(listed, !token.isEmpty());
         String ownCa = found.text("ca").isEmpty() ? null : found.text("ca");
         String caFile = environment.getOrDefault("LOCKD_CACERT", "");
-        if (containsSecret(caFile)) {
-            throw new LockdException("LOCKD_CACERT contains a secret: a file name belongs there");
-        }
         try {
             String ca = caFile.isEmpty() ? ownCa : TextFile.read(caFile);
             return new Settings(addresses, credentials, token, ca, environment, !own.isEmpty());
+        } catch (FileNotFoundException e) { // its message repeats the value, which may be a secret
+            throw new LockdException("LOCKD_CACERT: cannot open the file");
         } catch (IOException e) {
             throw new LockdException("LOCKD_CACERT: " + e.getMessage(), e);
         }
@@ -91,24 +94,19 @@ record Settings(List<String> addresses, String credentials, String token, String
                 environment, hasOwnAddresses);
     }
 
-    /** Recognizes an API token, a cluster key and a private key. */
-    private static boolean containsSecret(String text) {
-        return text.contains("PRIVATE KEY-----") || text.matches("(?s).*lockd_([\\w-]{48}|key_[0-9a-f]{8}\\.).*");
-    }
-
-    /** Looks for secrets first, because the other errors repeat an address. */
     private static List<String> checkAddresses(List<String> addresses, boolean hasToken) {
-        if (addresses.stream().anyMatch(address -> address.contains("@") || containsSecret(address))) {
-            throw new LockdException(
-                    "an address contains a user, a password or a token: put the token into the credentials");
-        }
         return addresses.stream().map(address -> checkAddress(address, hasToken)).distinct().toList();
     }
 
-    private static String checkAddress(String address, boolean hasToken) {
-        URI url = url(address).filter(parsed -> address.matches("https?://[^?#@]*")).orElseThrow(
-                () -> new LockdException(
-                        "the address " + address + " is not a URL such as https://10.0.0.1:7410" + flaw(address)));
+    /** Returns the address with its host in lower case and without a final dot. Only a valid one appears in errors. */
+    private static String checkAddress(String given, boolean hasToken) {
+        if (given.contains("@")) {
+            throw new LockdException(
+                    "an address contains a user, a password or a token: put the token into the credentials");
+        }
+        String address = NAME.matcher(given).replaceFirst(start -> start.group(1).toLowerCase(Locale.ROOT));
+        URI url = url(address).filter(parsed -> address.matches("https?://[^?#]*")).orElseThrow(
+                () -> new LockdException("an address is not a URL such as https://10.0.0.1:7410" + flaw(address)));
         if (hasToken && url.getScheme().equals("http") && !isLoopback(url.getHost())) {
             throw new LockdException("anyone on the path to " + address + " could read the token: use https://");
         }
@@ -148,8 +146,8 @@ record Settings(List<String> addresses, String credentials, String token, String
     }
 
     private static LockdException badCredentials(String why) {
-        return new LockdException(
-                "credentials: " + why + "; use the file that `lockctl user add` has written, or its content");
+        return new LockdException("credentials (LOCKD_CREDENTIALS): " + why
+                + "; use the file that `lockctl user add` has written, or its content");
     }
 
     @Override
