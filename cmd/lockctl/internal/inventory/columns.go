@@ -12,6 +12,9 @@ import (
 	"lockd/gate"
 )
 
+// secretKey matches the columns of an export that become labels only if Columns choose them.
+var secretKey = lazyregexp.New(`(^|[-_.])(password|passwd|secret|token)$`)
+
 // Columns choose and rename the columns of a table, or the keys of YAML entries.
 type Columns []column
 

@@ -149,6 +149,10 @@ func (p *parser) resource(e entry) (x resource, err error) {
 		if f.err != nil {
 			return x, f.err
 		}
+		if p.Columns == nil && f.value != "" && secretKey().MatchString(keyOf(f.heading)) {
+			return x, fmt.Errorf("anyone who can read %s would see its %q; list the columns to store, as with %s",
+				x.ref, f.heading, e.usableColumns(at))
+		}
 	}
 	if x.labels, err = labelsOf(fields); err != nil {
 		return x, fmt.Errorf("%w; correct that, or choose and rename the columns, as with %s", err, e.usableColumns(at))

@@ -13,8 +13,6 @@ var (
 	// settingsName matches the names under which files keep what is no resource.
 	settingsName = lazyregexp.New(
 		`(?i)^(defaults?|common|templates?|vars|all|globals?|meta(data)?|settings|config|n/a|none|null|tbd|[-?]+)$`)
-	// secretKey matches the columns of an export that should not become labels.
-	secretKey = lazyregexp.New(`(^|[-_.])(password|passwd|secret|token)$`)
 	// damagedCell matches what a spreadsheet makes of a long number, or of a formula that fails.
 	damagedCell = lazyregexp.New(`^(\d([.,]\d+)?E\+\d+|#N/A|#[A-Z/0]+[!?]|=".*")$`)
 )
@@ -67,19 +65,6 @@ func (p *parser) warnOfOutliers(resources []resource) {
 		}
 	}
 	p.warnOfSpellings(resources)
-	p.warnOfSecrets(resources)
-}
-
-func (p *parser) warnOfSecrets(resources []resource) {
-	seen := make(map[string]bool)
-	for _, x := range resources {
-		for _, key := range slices.Sorted(maps.Keys(x.labels)) {
-			if !seen[key] && secretKey().MatchString(key) {
-				p.warn(x.line, "anyone who can read %s sees its label %s; leave secrets out with --columns", x.ref, key)
-			}
-			seen[key] = true
-		}
-	}
 }
 
 // warnOfSpellings reports names and values that a person takes for the same, and the cluster does not.
