@@ -46,13 +46,19 @@ if the exit code is 0.
 			}
 			ctx, cancel := withTimeout(r.Context.Context, r.Context, 0) // the time to save does not count
 			defer cancel()
-			if _, err := r.cluster.SnapshotSaved(ctx); err != nil {
+			saved, err := r.cluster.SnapshotSaved(ctx)
+			if err != nil {
 				a.out.Say("the backup is saved, but could not be recorded for monitoring: %v", err)
+				saved = &api.Done{Detail: "a restore also needs the cluster key: keep a secret copy of cluster.key"}
 			}
 			if toStdout {
+				a.out.Say("%s", saved.Detail)
 				return nil
 			}
-			return a.out.Print(info, backupTable(info))
+			if err := a.out.Print(info, backupTable(info)); err != nil || a.out.Format != render.FormatTable {
+				return err
+			}
+			return a.out.PrintLines(nil, saved.Detail) // on stderr, cron would mail it
 		}),
 	}
 }

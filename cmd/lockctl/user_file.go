@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strconv"
 	"time"
 
@@ -44,16 +45,16 @@ func (a *app) writeCredentials(ctx context.Context, r *request, issue issuer) (*
 }
 
 func (a *app) printCredentials(ctx context.Context, r *request, issue issuer, to io.Writer) (*api.Credentials, error) {
-	if status, err := r.cluster.Status(ctx); err == nil {
-		for _, m := range status.Members {
-			if m.ClientURL == "" {
-				a.out.Say("%s does not answer, so the credentials will lack its address", m.ID)
-			}
-		}
-	}
 	credentials, err := issue()
 	if err != nil {
 		return nil, err
+	}
+	if status, err := r.cluster.Status(ctx); err == nil {
+		for _, m := range status.Members {
+			if !slices.Contains(credentials.Addresses, m.ClientURL) {
+				a.out.Say("%s does not answer, so the credentials will lack its address", m.ID)
+			}
+		}
 	}
 	if err := (client.Config{Addrs: credentials.Addresses, Credentials: "these"}).Validate(); err != nil {
 		a.out.Say("%v. Clients will need LOCKD_ADDR as well as these credentials, "+

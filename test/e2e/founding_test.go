@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -290,4 +292,21 @@ func post(t *testing.T, c *real.Cluster, n *real.Node, path string, body any) (s
 		t.Fatal(answer.Err)
 	}
 	return answer.Status, answer.Body
+}
+
+func TestTheFirstCredentialsListAllFounders(t *testing.T) {
+	t.Parallel()
+	c := real.New(t, binaries, 3)
+	for _, n := range c.Nodes {
+		n.Launch()
+	}
+	c.AwaitReady(c.Nodes[0])
+	add := exec.Command(binaries.Lockctl(), "--timeout=1m", "--addr="+c.Nodes[0].URL,
+		"user", "add", "ci", "--allow=lock *", "--file=-")
+	add.Stderr = t.Output()
+	text, err := add.Output()
+	var credentials api.Credentials
+	if err := cmp.Or(err, api.Unmarshal(text, &credentials)); err != nil || len(credentials.Addresses) != 3 {
+		t.Errorf("%q, %v", credentials.Addresses, err)
+	}
 }

@@ -70,3 +70,35 @@ func TestARestartedNodeServesNoLockDataUntilItHasCaughtUp(t *testing.T) {
 	want(monitor, "/metrics", 200, "lockd_table_holds 40")
 	asking.Wait()
 }
+
+func TestASignOutWithoutAQuorumReachesTheOtherNodesLater(t *testing.T) {
+	t.Parallel()
+	c := real.Start(t, binaries, 3)
+	k, n := newCaller(t, c), c.Nodes[0]
+	token := read[api.Credentials](k.post(200, "/v1/users", api.UserAdd{Name: "ann", Allow: []string{"read *"}})).Token
+	signedIn := k.only(n).post(200, "/v1/login", api.Login{Token: token})
+	cookie, _, _ := strings.Cut(signedIn.Header.Get("Set-Cookie"), ";")
+	asPage := func(method, url string) int {
+		request, _ := http.NewRequestWithContext(t.Context(), method, url, nil) // both are valid
+		request.Header.Set("Cookie", cookie)
+		request.Header.Set(api.HeaderPageKey, read[api.SignedIn](signedIn).PageKey)
+		response, err := c.HTTP.Do(request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer response.Body.Close()
+		return response.StatusCode
+	}
+	if status := asPage(http.MethodGet, c.Nodes[1].URL+"/v1/locks"); status != 200 {
+		t.Fatalf("before the sign-out: %d", status)
+	}
+	c.Nodes[1].Kill()
+	c.Nodes[2].Kill()
+	if status := asPage(http.MethodDelete, n.URL+"/v1/login"); status != 503 {
+		t.Fatalf("the sign-out without a quorum: %d", status)
+	}
+	c.Nodes[1].Start()
+	c.Await(30*time.Second, "another node refuses the cookie", func() bool {
+		return asPage(http.MethodGet, c.Nodes[1].URL+"/v1/locks") == 401
+	})
+}

@@ -34,6 +34,14 @@ func foundOnListedNode(s *scene) {
 	s.replace(s.n3)
 }
 
+func foundWhileListedNodesAreDown(s *scene) {
+	s.whileOthersAreDown(func() {
+		s.loseDisk(s.n3)
+		endsWith(s.T, s.n3, 1, "initial-cluster lists other members", "init")
+	})
+	s.replace(s.n3)
+}
+
 // A starved member could call too late for init.
 func foundOnReinstalledNode(s *scene) {
 	s.loseDisk(s.n1)
@@ -57,7 +65,7 @@ func secondCluster(s *scene) {
 func initKilled(s *scene) {
 	s.whileOthersAreDown(func() {
 		s.loseDisk(s.n3)
-		s.killAt(s.n3, "rename", datadir.IdentityFile, "init")
+		s.killAt(s.n3, "rename", datadir.IdentityFile, "init", "--force")
 	})
 	endsWith(s.T, s.n3, 1, "'lockctl member replace n3' on a member, and start lockd here", "init")
 	s.lockctl(s.n1, 0, "", "member", "replace", "n3")

@@ -16,8 +16,10 @@ var wrongSteps = map[string]struct{ twice, interrupted, wrongNode, healthy cell 
 	"lockd init": {
 		twice:       cell{short(allOnAMember)},
 		interrupted: cell{long(initKilled)},
-		wrongNode:   cell{short(foundOnListedNode), long(foundOnReinstalledNode).joined()},
-		healthy:     cell{short(allOnAMember), short(secondCluster).joined()},
+		wrongNode: cell{
+			short(foundOnListedNode), short(foundWhileListedNodesAreDown), long(foundOnReinstalledNode).joined(),
+		},
+		healthy: cell{short(allOnAMember), short(secondCluster).joined()},
 	},
 	"lockd init --from": {
 		twice:       cell{long(restoreTwice)},

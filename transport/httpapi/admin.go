@@ -76,7 +76,11 @@ func (h *adminHandler) noteBackup(x *exchange, r *request) *api.Problem {
 	if _, p := h.administer(x, r, &gate.NoteBackup{}); p != nil {
 		return p
 	}
-	return x.done("the backup is recorded")
+	if h.config.Membership == nil {
+		return x.done("the backup is recorded")
+	}
+	return x.done("a restore also needs the cluster key: keep a secret copy of %s from %s beside the backup",
+		h.config.Membership.KeyFile(), h.config.NodeName)
 }
 
 func (h *adminHandler) thaw(x *exchange, r *request) *api.Problem {

@@ -75,6 +75,10 @@ func (a *authenticator) authenticate(x *exchange, need right) *api.Problem {
 	token := tokenOf(x.r)
 	if !strings.HasPrefix(token, usertoken.Prefix) { // any other token may be meant for a proxy
 		if x.ticket = a.ticketOf(x); x.ticket != nil {
+			// Without a leader, the page still shows the members.
+			if p := a.catchUpOnce(x); p != nil && (need != anyUser || p.Code != api.CodeNoLeader) {
+				return p
+			}
 			return a.check(x, func(users *access.Registry) *api.Problem {
 				if p := a.checkTicket(users, x.ticket); p != nil {
 					return p
@@ -161,19 +165,27 @@ func (a *authenticator) catchUp(x *exchange) *api.Problem {
 	return nil
 }
 
-// onceCaughtUp is for a handler that serves lock data from this node's own table. After a start, that
-// table may be arbitrarily old, and so may the registry by which the caller was admitted.
+// catchUpOnce is catchUp for a node that has not caught up since it started. Its table and its registry may be
+// arbitrarily old.
+func (a *authenticator) catchUpOnce(x *exchange) *api.Problem {
+	if _, _, _, known := a.Node.Stale(); known {
+		return nil
+	}
+	p := a.catchUp(x)
+	if p != nil && p.Code == api.CodeNoLeader {
+		return problem.NotCaughtUp()
+	}
+	return p
+}
+
+// onceCaughtUp is for a handler that serves lock data from this node's own table.
 func (a *authenticator) onceCaughtUp(serve handler) handler {
 	return func(x *exchange, r *request) *api.Problem {
-		if _, _, _, known := a.Node.Stale(); !known {
-			switch p := a.catchUp(x); {
-			case p != nil && p.Code == api.CodeNoLeader:
-				return problem.NotCaughtUp()
-			case p != nil:
-				return p
-			}
+		if p := a.catchUpOnce(x); p != nil {
+			return p
 		}
-		if p := problem.CheckCaller(a.Node.Users(), x.who.Caller); p != nil {
+		users := a.Node.Users()
+		if p := cmp.Or(a.checkTicket(users, x.ticket), problem.CheckCaller(users, x.who.Caller)); p != nil {
 			return p
 		}
 		return serve(x, r)

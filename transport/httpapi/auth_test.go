@@ -337,3 +337,10 @@ func TestInAnOpenClusterARunIsTheSameThroughTheSocket(t *testing.T) {
 		h.local(http.MethodPost, "/v1/locks/release", `{"ref":"x","run_id":"me"}`).is(200)
 	})
 }
+
+func TestNoUserIsAddedBeforeAllFoundersHaveJoined(t *testing.T) {
+	withConfig(t, func(c *httpapi.Config) { c.Founders = 3 }, func(_ *testing.T, h *harness) {
+		h.post("/v1/users", `{"name":"ann","allow":[]}`).is(503).shows("of the 3 members in initial-cluster")
+		h.post("/v1/users", `{"name":"ann"}`).is(400)
+	})
+}

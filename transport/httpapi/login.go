@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"crypto/rand"
 	"maps"
 	"net/http"
@@ -11,6 +12,7 @@ import (
 	"lockd/api"
 	"lockd/fsm/access"
 	"lockd/gate"
+	"lockd/internal/chans"
 	"lockd/transport/httpapi/internal/admission"
 	"lockd/transport/httpapi/internal/operation"
 	"lockd/transport/httpapi/internal/problem"
@@ -21,7 +23,14 @@ import (
 type loginHandler struct {
 	auth  *authenticator
 	codes loginCodes
+	// draining is done when the server stops.
+	draining context.Context
+	// repeating lets one sign-out at a time wait for a quorum.
+	repeating sync.Mutex
 }
+
+// signOutPause is short, because the other nodes accept the cookie from the return of the quorum until the next try.
+const signOutPause = 100 * time.Millisecond
 
 func (h *loginHandler) login(x *exchange, r *request) *api.Problem {
 	var b api.Login
@@ -67,19 +76,42 @@ func (h *loginHandler) logout(x *exchange, _ *request) *api.Problem {
 	if !found || ticket.Until <= h.auth.now() {
 		return x.done("signed out")
 	}
-	h.auth.signedOut.Add(ticket, h.auth.now())
-	if p := h.auth.catchUp(x); p != nil {
-		return p
+	isNew := h.auth.signedOut.Add(ticket, h.auth.now())
+	p := h.auth.catchUp(x)
+	if p == nil {
+		p = h.recordSignOut(x.r.Context(), ticket)
 	}
-	if !h.auth.Node.Users().IsSignedOut(ticket.Token.User, ticket.ID()) {
-		op := &access.SignOut{User: ticket.Token.User, SignIn: ticket.ID()}
-		cmd := &access.Command{Caller: gate.Caller{User: access.Root}, Op: op}
-		if _, err := h.auth.Node.ChangeUsers(x.r.Context(), cmd); err != nil {
-			return operation.NodeProblem(err, nil)
+	if p == nil {
+		return x.done("signed out")
+	}
+	if isNew { // the browser has forgotten the sign-in, so it cannot ask again
+		go h.repeatSignOut(ticket)
+	}
+	return p
+}
+
+func (h *loginHandler) recordSignOut(ctx context.Context, ticket signin.Ticket) *api.Problem {
+	if h.auth.Node.Users().IsSignedOut(ticket.Token.User, ticket.ID()) {
+		return nil
+	}
+	op := &access.SignOut{User: ticket.Token.User, SignIn: ticket.ID()}
+	cmd := &access.Command{Caller: gate.Caller{User: access.Root}, Op: op}
+	if _, err := h.auth.Node.ChangeUsers(ctx, cmd); err != nil {
+		return operation.NodeProblem(err, nil)
+	}
+	_ = h.auth.Node.CatchUp(ctx) // so that the next request here is refused; it soon is anyway
+	return nil
+}
+
+// repeatSignOut tries until the log has the sign-out, the ticket has expired, or the server stops.
+func (h *loginHandler) repeatSignOut(ticket signin.Ticket) {
+	h.repeating.Lock()
+	defer h.repeating.Unlock()
+	for ticket.Until > h.auth.now() && h.recordSignOut(h.draining, ticket) != nil {
+		if !chans.Sleep(h.draining, signOutPause) {
+			return
 		}
-		_ = h.auth.Node.CatchUp(x.r.Context()) // so that the next request here is refused; it soon is anyway
 	}
-	return x.done("signed out")
 }
 
 // serveLoginLink answers with a link to this very node, because no other knows the code.

@@ -1,9 +1,11 @@
 package httpapi_test
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,7 +13,9 @@ import (
 	"lockd/api"
 	"lockd/cluster"
 	"lockd/fsm/access"
+	"lockd/gate"
 	"lockd/transport/httpapi"
+	"lockd/transport/httpapi/internal/signin"
 )
 
 // A page is a browser that has signed in.
@@ -171,3 +175,38 @@ type levelled struct {
 }
 
 func (n levelled) Level() uint32 { return *n.level }
+
+// starting is a node that shows an old registry until it has caught up.
+type starting struct {
+	*cluster.Node
+	old *atomic.Pointer[access.Registry]
+}
+
+func (n starting) Users() *access.Registry { return cmp.Or(n.old.Load(), n.Node.Users()) }
+
+func (n starting) Stale() (*gate.View, uint64, time.Duration, bool) {
+	view, index, age, _ := n.Node.Stale()
+	return view, index, age, n.old.Load() == nil
+}
+
+func (n starting) CatchUp(ctx context.Context) error {
+	n.old.Store(nil)
+	return n.Node.CatchUp(ctx)
+}
+
+func TestAStartingNodeKnowsOfASignOutElsewhere(t *testing.T) {
+	old := new(atomic.Pointer[access.Registry])
+	withWrappedNode(t, func(n *cluster.Node) httpapi.Node { return starting{n, old} }, func(t *testing.T, h *harness) {
+		signedInAt := time.Now()
+		p := h.signInAs(h.with(h.post("/v1/users", `{"name":"ann","allow":["read *"]}`)))
+		before := h.node.Users()
+		op := &access.SignOut{User: before.ByName("ann").ID(), SignIn: uint64(signedInAt.Add(signin.Lasts).UnixMilli())}
+		if _, err := h.node.ChangeUsers(t.Context(), &access.Command{Caller: gate.Caller{User: access.Root}, Op: op}); err != nil {
+			t.Fatal(err)
+		}
+		for _, path := range []string{"/v1/locks", "/v1/overview", "/v1/status"} {
+			old.Store(before)
+			p.call(t.Context(), http.MethodGet, path).is(401)
+		}
+	})
+}

@@ -65,7 +65,7 @@ func (s *Server) userRoutes() []route {
 	page := []string{"after", "limit", "consistency"}
 	search := []string{"search", "prefix", "order", "skip", "limit", "pools"}
 	users := &userHandler{&s.config}
-	logins := &loginHandler{auth: s.auth, codes: loginCodes{codes: make(map[string]loginCode)}}
+	logins := &loginHandler{auth: s.auth, codes: loginCodes{codes: make(map[string]loginCode)}, draining: s.draining}
 	return []route{
 		{"GET /v1/access", anyUser, getAccess, nil, read},
 		{"GET /v1/can", anyUser, getPermission, nil, []string{"user", "verb", "key", "ref", "consistency"}},

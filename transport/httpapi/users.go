@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"lockd/api"
 	"lockd/cluster"
 	"lockd/fsm/access"
+	"lockd/fsm/membership"
 	"lockd/gate"
 	"lockd/internal/usertoken"
 	"lockd/transport/httpapi/internal/operation"
@@ -60,7 +62,21 @@ func (h *userHandler) addUser(x *exchange, r *request) *api.Problem {
 	r.checkText("name", b.Name, access.MaxNameBytes)
 	token, hash := r.newToken(b.Token)
 	op := &access.AddUser{Name: b.Name, Token: hash, Rules: r.rules(b.Allow), Until: r.expiry(b.Expiry, h.Clock())}
+	if p := cmp.Or(r.problem, h.checkFounders()); p != nil {
+		return p
+	}
 	return h.issueToken(x, r, op, b.Name, token)
+}
+
+// checkFounders returns a problem while the cluster is still forming, because credentials would lack addresses.
+// Clients repeat the request.
+func (h *userHandler) checkFounders() *api.Problem {
+	isNew := func(m membership.Listed) bool { return m.State == membership.Joining || m.State == membership.Follower }
+	if joined := len(slices.DeleteFunc(h.Node.ListMembers(), isNew)); h.Founders > 1 && joined < h.Founders {
+		return api.NewProblem(api.CodeNoLeader, fmt.Sprintf("only %d of the %d members in initial-cluster vote yet, "+
+			"so credentials could lack addresses; start the others", joined, h.Founders))
+	}
+	return nil
 }
 
 func (h *userHandler) rotateToken(x *exchange, r *request) *api.Problem {

@@ -16,17 +16,19 @@ type Ended struct {
 	tickets map[Ticket]bool
 }
 
-// Add also forgets the tickets that have expired by now. It does nothing if maxEnded remain.
-func (e *Ended) Add(t Ticket, now gate.Wall) {
+// Add also forgets the tickets that have expired by now. It reports false if t was there, or maxEnded remain.
+func (e *Ended) Add(t Ticket, now gate.Wall) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.tickets == nil {
 		e.tickets = make(map[Ticket]bool)
 	}
 	maps.DeleteFunc(e.tickets, func(old Ticket, _ bool) bool { return old.Until <= now })
-	if len(e.tickets) < maxEnded {
-		e.tickets[t] = true
+	if e.tickets[t] || len(e.tickets) >= maxEnded {
+		return false
 	}
+	e.tickets[t] = true
+	return true
 }
 
 // Has reports whether t was added.
