@@ -156,6 +156,12 @@ clients: ## run the same scenarios against the clients for Go, Python, TypeScrip
 	cd test/clients && LOCKD_DRIVERS="$(CURDIR)/build/clients" $(TEST_AT_LENGTH) -parallel 4 -timeout 1h $(if $(SEED),-seed $(SEED))
 	$(TEST) -run FromAGitURL ./test/sdk
 
+certificates: ## call nodes with each kind of certificate from curl, Chromium, nginx, the JDK and all clients
+	$(NEED_TOOLS)
+	test/clients/install.sh "$(CURDIR)/build/clients"
+	cd test/clients && LOCKD_DRIVERS="$(CURDIR)/build/clients" LOCKD_TEST_ALL_CALLERS=1 $(TEST) -timeout 30m \
+		-run TestTheCertificateDepends
+
 java: ## build the Java client with Maven from Debian's packages, and run its JUnit tests
 	$(NEED_TOOLS)
 	$(GO) build -o build/java/ ./cmd/lockd

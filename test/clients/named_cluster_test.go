@@ -40,6 +40,8 @@ func inOwnNetwork(t *testing.T, run func()) {
 	<-exited
 	if !cmd.ProcessState.Success() || !strings.Contains(output.String(), "--- PASS: "+t.Name()) {
 		t.Error(output.String())
+	} else if testing.Verbose() {
+		t.Log(output.String())
 	}
 }
 

@@ -66,7 +66,7 @@ func (s *nameServer) respond(query []byte) []byte {
 	for ; query[at] != 0; at += 1 + int(query[at]) {
 		labels = append(labels, string(query[at+1:][:query[at]]))
 	}
-	host := strings.Join(labels, ".")
+	host := strings.ToLower(strings.Join(labels, "."))
 	code := s.zone.response.Load()
 	if _, isIgnored := s.zone.ignored.Load(host); isIgnored || code == dnsSilent {
 		return nil

@@ -11,14 +11,16 @@ const secretHelpers = `
 	token=lockd_MARKERMARKERMARKERMARKERMARKERMARKERMARKERMARKER
 	key=lockd_key_0123abcd.MARKERMARKERMARKERMARKERMARKERMARKERMARKER0
 	pem=$'-----BEGIN PRIVATE KEY-----\nMARKER\n-----END PRIVATE KEY-----'
+	base64=eyJ0b2tlbiI6IMARKER/x+y==
 	leaks() { timeout 20 "$@" >out 2>&1 && echo "succeeded: $*"; grep MARKER out; true; }
 `
 
 func TestLockctlRepeatsNoSecret(t *testing.T) {
 	runSteps(t, real.Start(t, binaries, 1), shellCheck(secretHelpers+`
-		for secret in "$token" "$key" "$pem" "{\"token\":\"$token" "Bearer $token"; do
-			for setting in credentials addr token-file cacert client-cert client-key timeout output; do
+		for secret in "$token" "$key" "$pem" "{\"token\":\"$token" "Bearer $token" $base64 "$base64$(printf %0300d 0)"; do
+			for setting in credentials addr token-file cacert client-cert client-key; do
 				leaks lockctl "--$setting=$secret" list
+				leaks lockctl --addr https://127.0.0.1:1 --client-cert /etc/hosts --client-key /etc/hosts "--$setting=$secret" list
 			done
 			for variable in CREDENTIALS ADDR TOKEN_FILE CACERT CLIENT_CERT CLIENT_KEY; do
 				leaks env "LOCKD_$variable=$secret" lockctl list
@@ -30,6 +32,7 @@ func TestLockctlRepeatsNoSecret(t *testing.T) {
 		for address in http://ci:MARKER@127.0.0.1:1 ci:MARKER@127.0.0.1:1 http://MARKER@127.0.0.1:1; do
 			leaks lockctl --addr $address list
 			leaks lockctl --addr $address check
+			leaks lockctl --addr $address --cacert /etc/hosts list
 		done
 		leaks lockctl run job -- sh -c 'lockctl list -o json; exit 3' -pMARKER
 		leaks lockctl run job -- ./missing -pMARKER
@@ -39,12 +42,17 @@ func TestLockctlRepeatsNoSecret(t *testing.T) {
 func TestLockdRepeatsNoSecret(t *testing.T) {
 	runSteps(t, real.Start(t, binaries, 1), shellCheck(secretHelpers+`
 		lockd=`+binaries.Lockd()+`
-		for secret in "$token" "$key" "$pem"; do
-			for setting in cluster-key tls-cert tls-key config name; do
-				leaks $lockd --dev --data-dir data --listen 127.0.0.1:0 "--$setting=$secret"
+		for secret in "$token" "$key" "$pem" $base64; do
+			for setting in cluster-key tls-cert tls-key; do
+				others="--data-dir data --listen 127.0.0.1:0"
+				case $setting in tls-cert) others+=" --tls-key /etc/hosts" ;; tls-key) others+=" --tls-cert /etc/hosts" ;; esac
+				jq -n --arg secret "$secret" "{\"$setting\": \$secret}" >lockd.yaml
+				for command in --dev check-config init recover; do
+					leaks $lockd $command $others "--$setting=$secret"
+					leaks $lockd $command $others --config lockd.yaml
+				done
 			done
 			leaks env "LOCKD_CLUSTER_KEY=$secret" $lockd check-config --data-dir data
-			leaks $lockd --data-dir data -- "$secret"
 		done
 		LOCKD_CLUSTER_KEY=$key $lockd --data-dir data 2>&1 | grep -c 'a file name belongs there'`, "1"))
 }

@@ -81,7 +81,6 @@ func TestThePageOpensWithTheImportedCAWhichVouchesForNoOtherSite(t *testing.T) {
 		n.URL = strings.Replace(n.URL, "http:", "https:", 1)
 	}
 	first, later := c.Nodes[0], c.Nodes[2]
-	later.Args = []string{"--allow-host=later.test"} // a name that the copy lacks, as that of a later member
 	c.StartAll()
 	c.post("/v1/access/close", "{}")
 	c.acquire("prod/db", "deploy", "ci", "", "")
@@ -89,13 +88,17 @@ func TestThePageOpensWithTheImportedCAWhichVouchesForNoOtherSite(t *testing.T) {
 	ca := exec.Command(binaries.Lockctl(), "ca", "--addr", "unix:"+first.Socket())
 	ca.Env = []string{}
 	b := newBrowserThatTrusts(t, must(ca.Output()), companyCA)
+	later.Kill()
+	later.Args = []string{"--allow-host=later.test"} // a name that the copy lacks, as that of a later member
+	later.Start()
+	c.AwaitReady(c.Nodes...)
 
 	for _, at := range []struct {
 		node *real.Node
 		host string
 	}{
 		{first, "127.0.0.1"}, {first, "localhost"}, {first, "locks.test"}, {first, "company.test"},
-		{later, "127.0.0.1"}, {later, "locks.test"},
+		{later, "localhost"}, {later, "locks.test"},
 	} {
 		b.open("about:blank")
 		b.open(withHost(c.link(at.node, credentials), at.host)) // it fails at a warning
