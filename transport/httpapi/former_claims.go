@@ -16,7 +16,7 @@ import (
 // outcome. The nodes of that level follow it, so all must until the level is raised. Delete this file when
 // gate.MinLevel has passed 6.
 type formerClaims struct {
-	level  func() uint32
+	node   Node
 	logger hclog.Logger
 	budget *messageBudget
 }
@@ -30,11 +30,11 @@ func (c *formerClaims) applies(r *request, op *gate.Release, f releaseFields) bo
 	if f.success || op.Withdraw { // each copy of a seq must be the same command, whatever level its node has applied
 		return f.once.Seq != 0
 	}
-	level := c.level()
-	if level < gate.MinLevel { // the node has not replayed its log, so the cluster may be at either level
+	_, _, _, hasCaughtUp := c.node.Stale()
+	isFormer := c.node.Level() < gate.StatedSuccessLevel
+	if isFormer && !hasCaughtUp { // the level may have been raised in the log that this node lacks
 		r.refuse(api.NewProblem(api.CodeNoLeader, "this node is still catching up; try again, or state the outcome"))
 	}
-	isFormer := level < gate.StatedSuccessLevel
 	if r.problem == nil {
 		c.log(r, op.Gives[0].Name, isFormer)
 	}

@@ -5,9 +5,11 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"lockd/api"
 	"lockd/cluster"
+	"lockd/gate"
 	"lockd/transport/httpapi"
 )
 
@@ -49,8 +51,16 @@ func TestTheLogNamesAClientThatStatesNoOutcome(t *testing.T) {
 	}
 }
 
+// replaying is a node that has not caught up since it started.
+type replaying struct{ levelled }
+
+func (n replaying) Stale() (*gate.View, uint64, time.Duration, bool) {
+	view, index, _, _ := n.Node.Stale()
+	return view, index, 0, false
+}
+
 func TestANodeThatIsCatchingUpTakesNoReleaseForASuccess(t *testing.T) {
-	behind := func(n *cluster.Node) httpapi.Node { return levelled{n, new(uint32(1))} }
+	behind := func(n *cluster.Node) httpapi.Node { return replaying{levelled{n, new(uint32(6))}} }
 	withWrappedNode(t, behind, func(t *testing.T, h *harness) {
 		fields := `"ref":"job","run_id":"r","session":"` + h.open("1m") + `"`
 		h.acquire(fields).is(200)

@@ -68,7 +68,7 @@ func New(config Config) (*Server, error) {
 		executor: operation.NewExecutor(config.Node, limits, config.Clock), metrics: metrics, ids: newRequestIDs(),
 		denials: &denialLog{logger: config.Logger},
 	}
-	s.formerClaims = formerClaims{config.Node.Level, config.Logger, &s.denials.users}
+	s.formerClaims = formerClaims{config.Node, config.Logger, &s.denials.users}
 	s.draining, s.drain = context.WithCancel(context.Background())
 	s.streams = stream.NewServer(stream.Config{
 		Node: config.Node, NodeName: config.NodeName, Executor: s.executor, Limits: limits, Index: &s.index,
