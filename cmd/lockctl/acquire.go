@@ -198,7 +198,29 @@ func checkAcquireFlags(c *cli.Context, refs []string) error {
 	case c.Bool("first") && reasonOf(c) == "":
 		return exit.Usagef("--first needs --reason TEXT, for the waiting jobs")
 	}
-	return cmp.Or(checkBuildNumber(c, refs), checkEnds(c), checkThrough(c, refs), checkPool(c, refs))
+	return cmp.Or(checkNames(c, refs), checkBuildNumber(c, refs), checkEnds(c), checkThrough(c, refs), checkPool(c, refs))
+}
+
+// checkNames refuses names that lock less than they seem to.
+func checkNames(c *cli.Context, names []string) error {
+	if c.Bool("literal") {
+		return nil
+	}
+	kind, selects := kindOf(c), whereOf(c) != nil
+	if strings.HasPrefix(c.Command.HelpName, "lockctl key ") {
+		kind = locks.Key
+	}
+	return advice.CheckNames(func(name string) string {
+		isFolder := locks.Clean(name) != "" && (strings.HasSuffix(name, "/") || strings.HasSuffix(name, "/."))
+		switch {
+		case kind == locks.Key, selects:
+		case isFolder && !c.Bool("tree"):
+			return "locks nothing below it without --tree"
+		case c.IsSet("any") && len(names) == 1 && len(locks.ListWords(name)) > 1 && !strings.Contains(name, "/"):
+			return "is one name, not a list"
+		}
+		return kind.RuleForNew(name)
+	}, names...)
 }
 
 // checkEnds refuses a time after which the cluster cannot end a hold or a freeze.

@@ -4,8 +4,6 @@ import (
 	"context"
 	"strings"
 
-	"github.com/urfave/cli/v2"
-
 	"lockd/api"
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
@@ -17,20 +15,6 @@ import (
 
 // maxChecked bounds the names of one command that are checked.
 const maxChecked = 4
-
-// isKnown is cmdline.Line.IsKnown.
-func (a *app) isKnown(c *cli.Context, k locks.Kind, name string, isPrefix bool) bool {
-	cluster, err := a.connect(c, nil)
-	if err != nil {
-		return true // the command reports that
-	}
-	defer func() { _ = cluster.Close(c.Context) }() // it has no session that could fail to end
-	check := advice.NameCheck{Cluster: cluster, Options: readOptions(c), Kind: k}
-	if isPrefix {
-		check.Purpose = advice.ToList
-	}
-	return check.MayExist(c.Context, name)
-}
 
 // warnOfNames applies check to names, and reports whether it has warned.
 func (a *app) warnOfNames(ctx context.Context, r *request, check advice.NameCheck, names ...string) (hasWarned bool) {

@@ -58,6 +58,9 @@ func (a *app) freeze(ctx context.Context, r *request) error {
 	if reasonOf(r.Context) == "" {
 		return exit.Usagef("%s: add --reason TEXT, which waiting jobs show", r.Command.HelpName)
 	}
+	if err := advice.CheckNames(locks.Reference.RuleForNew, r.args...); err != nil && !r.Bool("literal") {
+		return err
+	}
 	length, lengthErr := freezeLength(r.Context, time.Now())
 	if err := errors.Join(lengthErr, checkFreezeID(r)); err != nil {
 		return fmt.Errorf("%s: %w", r.Command.HelpName, err)

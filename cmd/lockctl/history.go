@@ -10,6 +10,7 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/cmdline"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/render"
@@ -64,6 +65,9 @@ func (a *app) history(ctx context.Context, r *request) error {
 			r.Command.HelpName, longHistoryFlags[long])
 	case r.Bool("breaks"):
 		page := client.Page{Prefix: strings.Join(r.args, ""), Limit: maxLines}
+		if err := advice.CheckPrefix(page.Prefix); err != nil && !r.Bool("literal") {
+			return err
+		}
 		got, err := r.cluster.Breaks(ctx, page, readOptions(r.Context)...)
 		if err == nil && len(got.Breaks) == 0 {
 			a.checkPrefix(ctx, r)

@@ -7,6 +7,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"lockd/api"
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
@@ -35,6 +36,9 @@ hold, and why. The cluster remembers the last 4096 expiries and the last 4096 br
 func (a *app) losses(ctx context.Context, r *request) error {
 	page, err := pageOf(r)
 	if err != nil {
+		return err
+	}
+	if err := advice.CheckPrefix(page.Prefix); err != nil && !r.Bool("literal") {
 		return err
 	}
 	got, err := r.cluster.LossList(ctx, r.String("search"), page, readOptions(r.Context)...)

@@ -59,7 +59,7 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer, env lockenv.Env) *app {
 		Stderr: stderr, ErrScreen: render.ScreenOf(stderr, env.Get),
 	}
 	a := &app{stdin: stdin, out: out, env: env}
-	a.line = &cmdline.Line{Stdin: stdin, Out: out, IsKnown: a.isKnown}
+	a.line = &cmdline.Line{Stdin: stdin, Out: out}
 	return a
 }
 
@@ -87,9 +87,6 @@ func (a *app) run(ctx context.Context, args []string) int {
 		a.out.Say("%s", text)
 	}
 	a.gotInterrupt = errors.Is(context.Cause(ctx), exit.Interrupted{Signal: syscall.SIGINT})
-	if code == exit.Usage {
-		a.line.SayMistake()
-	}
 	access := advice.Access{SocketDenied: a.socketDenied, FromCredentials: health.FromCredentials(a.config)}
 	access.Unconfigured = a.isUnconfigured && stopped == ""
 	access.SayRemedies(a.out, a.line.String(), err, code)

@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"lockd/api"
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
@@ -31,6 +32,9 @@ the labels, so do not put secrets in them.
 }
 
 func (a *app) setResource(ctx context.Context, r *request) error {
+	if err := advice.CheckNames(locks.RuleForAll, r.args[0]); err != nil && !r.Bool("literal") {
+		return err
+	}
 	given := make(api.Labels)
 	for _, pair := range r.args[1:] {
 		key, value, found := strings.Cut(pair, "=")
@@ -73,8 +77,8 @@ func checkExpectLabel(r *request, ref string, before, after api.Labels) error {
 	if _, isDuration := duration.Parse(value); !isDuration || value == before["expect"] || r.Bool("literal") {
 		return nil
 	}
-	return exit.Usagef("expect is only a label, and reports no job that does not succeed. You may have meant:\n  %s\n"+
-		"If the label is right, add --literal.", render.Command("resource set", ref, "--expect", value))
+	return exit.Usagef("%s: expect is only a label, and reports no job that does not succeed. "+
+		"`lockctl resource set` has --expect for that.\nIf the label is right, add --literal.", render.Name(ref))
 }
 
 // mergeLabels sends only the given labels, so that it keeps what others have set since change.Before was read.

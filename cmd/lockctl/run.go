@@ -11,7 +11,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"lockd/client"
-	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/cmdline"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/health"
@@ -100,8 +99,8 @@ lockctl cannot stop processes of another user: for a job that needs root, run "s
 run", not "lockctl run REF -- sudo". Nor can it stop what a service does for CMD, as with
 docker exec, systemd-run or ssh. For work on another machine, use "lockctl ssh".
 
-If a REF looks like a program, or like the rest of a --reason without quotes, lockctl refuses
-the line, and prints the one that you probably meant.
+If a REF looks like a program, a pattern, a variable or the rest of a --reason without quotes,
+lockctl refuses the line. docs/lockctl/mistakes.md has the rules.
 
 CMD survives an outage of 90s with the default --ttl. The lock of a dead machine stays for the
 whole --ttl. If CMD ends during an outage, lockctl tries to release the lock while the lease
@@ -206,10 +205,6 @@ func (a *app) runOptions(c *cli.Context) (*run.Options, error) {
 	}
 	if o.RunID == "" {
 		o.RunID = "lockctl-" + strings.ToLower(rand.Text()[:12])
-	}
-	if len(o.Names) > 1 && o.Command == nil {
-		at := len(a.line.Args) - len(o.Names) + 1
-		return nil, advice.MissingDashes(a.line.Args[1:at], a.line.Args[at:])
 	}
 	if err := checkRunFlags(c, o); err != nil {
 		return nil, fmt.Errorf("lockctl run: %w", err)

@@ -42,6 +42,9 @@ With -o json each event is one line; its id can be given to --after.
 
 func (a *app) watch(c *cli.Context, args []string) (err error) {
 	ctx, filter := c.Context, client.EventFilter{Prefix: strings.Join(args, ""), After: c.String("after")}
+	if err := advice.CheckPrefix(filter.Prefix); err != nil && !c.Bool("literal") {
+		return err
+	}
 	if filter.Kinds, err = eventKinds(c); err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ const quoted = (word) => (/^[\w/.:@-]+$/.test(word) ? word : `'${word.replace(/[
  */
 export function commandsFor(text, isKey) {
   const isLikeFlag = text.startsWith("-");
-  const isLikeMistake = /[*$]|\/\.\.\.|\/.*[\s,].*\//.test(text); // a pattern, a variable or a list
+  const isLikeMistake = /[*${}]|\/\.\.\.|\/.*[\s,].*\//.test(text); // a pattern, a variable or a list
   const words = [isKey && "--key", isLikeMistake && "--literal", isLikeFlag && "--", quoted(text)];
   const name = words.filter(Boolean).join(" ");
   const lines = [`lockctl why ${name}`, `lockctl history ${name}`];

@@ -1,5 +1,5 @@
 // Package advice tells the person what to do: after an error, a refusal, a mistyped word or an
-// operation, and about a name that does not mean what it seems to. Only the Check functions and MayExist
+// operation, and about a name that does not mean what it seems to. Only the Check functions
 // can stop a command. A read that only makes a message more exact has a time limit and may fail.
 //
 // Start reading at errors.go, which every error passes. conflicts.go says who is in the way, steps.go

@@ -75,7 +75,7 @@ func RunElsewhere(ctx context.Context, cluster *client.Client, run string, err e
 		if who == "" {
 			who = "its process"
 		}
-		text += "\n  Only if " + who + " has exited, this releases its locks at once: " + render.Command("session close", id)
+		text += "\n  Only if " + who + " has exited, this releases its locks at once: " + render.CommandForID("session close", id)
 	}
 	for _, h := range state.Holds {
 		add(h.Session, h.Client)

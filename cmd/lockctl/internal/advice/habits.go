@@ -135,12 +135,3 @@ func NotInPath(err error, command []string) error {
 	return fmt.Errorf("%w. There is no shell between lockctl and CMD: write -- sh -c %s",
 		CannotStart(err), render.Pasteable(strings.Join(command, " ")))
 }
-
-// MissingDashes refuses a "lockctl run" that has no "--" between the words before and command.
-func MissingDashes(before, command []string) error {
-	text := render.QuotedWords(command)
-	if needsShell(command[0]) { // consul lock has one
-		text = "sh -c " + render.Pasteable(strings.Join(command, " "))
-	}
-	return exit.Usagef("lockctl run: put -- before CMD: lockctl %s -- %s", render.QuotedWords(before), text)
-}

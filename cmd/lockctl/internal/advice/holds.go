@@ -19,6 +19,9 @@ func MayBeHeld(err error, release []string, names ...string) error {
 	if !errors.Is(err, client.ErrOutcomeUnknown) {
 		return err
 	}
+	if CheckNames(locks.RuleForAll, names...) != nil {
+		release = append(slices.Clip(release), "--literal")
+	}
 	return fmt.Errorf("%w\nThe lock may be held now. This releases it: lockctl %s",
 		err, render.QuotedWords(slices.Concat(release, []string{"--"}, names)))
 }
@@ -38,7 +41,7 @@ func MayHoldReferences(err error, ask api.LockAcquire, isNewRun bool, release ..
 		return MayBeHeld(err, []string{"runs", "release"}, ask.RunID)
 	case errors.Is(err, client.ErrOutcomeUnknown): // a release of the whole pool would be refused
 		return fmt.Errorf("%w\nA part of the pool may be held now. This shows which: %s",
-			err, render.Command("runs show", ask.RunID))
+			err, render.CommandForID("runs show", ask.RunID))
 	}
 	return err
 }

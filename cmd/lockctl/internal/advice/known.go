@@ -70,47 +70,6 @@ func (c NameCheck) Doubt(ctx context.Context, name string) string {
 	return c.doubtUnused(ctx, name, resources)
 }
 
-// MayExist reports whether name is known, or the cluster cannot tell. With ToList, name is a prefix.
-func (c NameCheck) MayExist(ctx context.Context, name string) bool {
-	ctx, cancel := context.WithTimeout(ctx, lookupTime)
-	defer cancel()
-	if c.Purpose == ToList && c.hasNameWithPrefix(ctx, locks.Key, name) {
-		return true
-	}
-	if c.Kind == locks.Reference {
-		if c.Purpose == ToList && !strings.Contains(name, "*") {
-			return false // it has slashes or dots that no stored reference has
-		}
-		name = locks.Clean(name)
-	}
-	if c.Purpose == ToList && c.hasNameWithPrefix(ctx, c.Kind, name) {
-		return true
-	}
-	if !(Subject{Options: c.Options}).MayRead(ctx, c.Cluster, c.Kind.Name(name)) {
-		return true // a user who has lost a rule can still release
-	}
-	n, err := c.Kind.Get(ctx, c.Cluster, name, c.Options...)
-	if err != nil || n.HolderCount+n.WaiterCount > 0 {
-		return true
-	}
-	isFound := slices.ContainsFunc(n.Freezes, func(f api.Freeze) bool { return f.Ref == name }) ||
-		c.coversResource(ctx, name) ||
-		slices.ContainsFunc(c.resources(ctx), func(x api.Resource) bool { return c.matches(name, x.Ref) })
-	if isFound || c.HasEndings(ctx, name) {
-		return true
-	}
-	q := client.TimelineQuery{Name: c.Kind.Name(name), Tree: c.Kind == locks.Reference}
-	isOther := func(s api.Span) bool { return !locks.Covers(name, s.Key+s.Ref) }
-	hasOnlyOthers := visitSpans(ctx, c.Cluster, q, c.Options, isOther)
-	return !hasOnlyOthers
-}
-
-// hasNameWithPrefix reports whether such a name is in use, or the list cannot be read.
-func (c NameCheck) hasNameWithPrefix(ctx context.Context, k locks.Kind, prefix string) bool {
-	names, _, _, err := k.List(ctx, c.Cluster, client.Page{Prefix: prefix, Limit: 1}, c.Options...)
-	return err != nil || len(names) > 0
-}
-
 // doubtUnused is Doubt for a name that is not in the long history.
 func (c NameCheck) doubtUnused(ctx context.Context, name string, resources []api.Resource) string {
 	if some, _ := c.Readable(ctx, name); !some {

@@ -15,16 +15,12 @@ import (
 // every command has the common flags, and arrange moves all flags to that place.
 
 // arrange returns the command with its flags, and the other arguments. args must not
-// contain "--". dashes says that it followed them: without it, "run" takes all words after
-// the first name for CMD, as flock(1) does.
-func arrange(root *cli.App, args []string, dashes bool) (command, others []string) {
+// contain "--".
+func arrange(root *cli.App, args []string) (command, others []string) {
 	var flags []string
 	commands, known := root.Commands, root.Flags
 	command = args[:1:1]
 	for i := 1; i < len(args); i++ {
-		if len(others) == 1 && !dashes && slices.Equal(command[1:], []string{"run"}) && !strings.HasPrefix(args[i], "-") {
-			return append(command, flags...), append(others, args[i:]...)
-		}
 		if split := splitShort(known, args[i]); split != nil {
 			args = slices.Concat(args[:i], split, args[i+1:])
 		}

@@ -1,8 +1,7 @@
 package cmdline
 
 import (
-	"os"
-	"path/filepath"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -10,7 +9,6 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"lockd/cmd/lockctl/internal/render"
 	"lockd/internal/duration"
 )
 
@@ -36,53 +34,42 @@ func exampleRoot() *cli.App {
 }
 
 func TestMistakesAreToldFromRightCommandLines(t *testing.T) {
-	t.Chdir(t.TempDir())
-	t.Setenv("PATH", filepath.Join(os.Getenv("PWD"), "bin"))
-	if err := os.Mkdir("bin", 0o700); err != nil {
-		t.Fatal(err)
-	}
-	for _, program := range []string{"bin/make", "bin/test", "deploy.sh"} {
-		if err := os.WriteFile(program, nil, 0o700); err != nil {
-			t.Fatal(err)
-		}
-	}
-	// "_" stands for a space within a word. An empty result means that the line looks right.
-	for line, meant := range map[string]string{
-		"run db kubectl exec pod -- hostname":        "run db -- kubectl exec pod -- hostname",
-		"-o json run -nE0 db kubectl -n x -- ls":     "-o json run -nE0 db -- kubectl -n x -- ls",
-		"run -w 5 a b make -- all":                   "run -w 5 a b -- make -- all",
-		"run db ./deploy.sh -- prod":                 "run db -- ./deploy.sh -- prod",
-		"run kubectl exec pod -- ls":                 "run REF -- kubectl exec pod -- ls",
+	// "_" stands for a space within a word. The result is a part of the refusal, or empty for a right line.
+	for line, want := range map[string]string{
+		"run db kubectl exec pod -- hostname":        "kubectl looks like a program",
+		"-o json run -nE0 db kubectl -n x -- ls":     "kubectl looks like a program",
+		"run db ./deploy.sh -- prod":                 "./deploy.sh looks like a program",
+		"run kubectl exec pod -- ls":                 "kubectl looks like a program",
+		"run db docker -- docker ps":                 "docker looks like a program",
+		"run db date -u":                             "put -- before CMD",
 		"run db cache web -- make":                   "",
-		"run dev test prod -- make":                  "",
-		"run make db -- ls":                          "",
+		"run db sh env test -- make":                 "",
 		"run docker -- ls":                           "",
-		"run db make -- make all":                    "",
-		"run db /make -- ls":                         "",
-		"run db --run-id make -- kubectl -- ls":      "",
+		"run ./db other -- ls":                       "",
+		"run db /docker -- ls":                       "",
+		"run db --run-id git -- kubectl -- ls":       "",
+		"run --literal db ./deploy.sh -- prod":       "",
 		"hold db kubectl --reason x":                 "",
-		"hold a --tree --reason test before prod":    "hold a --tree --reason 'test before prod'",
-		"hold a --reason=see OPS/12 --tree":          "hold a '--reason=see OPS/12' --tree",
+		"hold a --tree --reason test before prod":    "--reason is only test, so before would be a name",
+		"hold a --reason=see OPS/12 --tree":          "--reason is only see, so OPS/12 would",
+		"run a --reason new disks -- ls":             "--reason is only new, so disks would",
 		"hold --reason new disks prod/db":            "",
 		"hold --reason new disks --tree prod":        "",
-		"run a --reason new disks -- ls":             "run a --reason 'new disks' -- ls",
-		"session open --client-name my app":          "session open --client-name 'my app'",
 		"hold --reason disks prod":                   "",
 		"hold --reason disks prod/a prod/b":          "",
 		"hold a --reason new_disks b":                "",
 		"hold a b --reason disks":                    "",
 		"hold --reason disks -- a b":                 "",
 		"hold --reason disks --tree a b":             "",
-		"hold a --shared false --reason x":           "hold a --shared=false --reason x",
-		"lock acquire a --ttl 5 minutes --run-id me": "lock acquire a --ttl 5minutes --run-id me",
-		"hold a --ttl 500 ms":                        "hold a --ttl 500ms",
-		"hold a --ttl 1h 30m":                        "hold a --ttl 1h30m",
-		"hold a --ttl 2 Weeks":                       "hold a --ttl 2weeks",
+		"hold a --shared false --reason x":           `--shared takes a value only after "=", so false would`,
+		"run a -n false -- ls":                       "--nonblock takes a value only after",
+		"list --shared false":                        "--shared takes a value only after",
+		"lock acquire a --ttl 5 minutes --run-id me": "--ttl is only 5s, so minutes would",
+		"hold a --ttl 500 ms":                        "so ms would",
+		"hold a --ttl 1h 30m":                        "so 30m would",
+		"hold a --ttl 2 Weeks":                       "so Weeks would",
 		"hold a h --ttl 2":                           "",
-		"run a -n false -- ls":                       "run a -n=false -- ls",
 		"run -w 5 d -- ls":                           "",
-		"run --literal db ./deploy.sh -- prod":       "",
-		"list --shared false":                        "list --shared=false",
 		"hold --tree on --reason x":                  "",
 		"run --wait 5s a m -- ls":                    "",
 	} {
@@ -91,24 +78,10 @@ func TestMistakesAreToldFromRightCommandLines(t *testing.T) {
 			args[i] = strings.ReplaceAll(args[i], "_", " ")
 		}
 		root := exampleRoot()
-		command, _ := arrange(root, args, true)
-		got := ""
-		if m := findMistake(findCommand(root.Commands, command[1:]), args); m != nil {
-			got = render.QuotedWords(m.meant)
-		}
-		if got != meant {
-			t.Errorf("%s: suggests %q, want %q", line, got, meant)
-		}
-	}
-}
-
-func TestPatternsPointToTheirTree(t *testing.T) {
-	for name, want := range map[string]string{
-		"prod/*": "prod", "prod/**": "prod", "prod/...": "prod", "prod*": "prod", "prod/db-*": "prod",
-		"a/b/*/c": "a/b", "*": "",
-	} {
-		if root, isPattern := patternRoot(name); root != want || !isPattern {
-			t.Errorf("%s: %q, %v", name, root, isPattern)
+		command, _ := arrange(root, args)
+		err := checkWords(findCommand(root.Commands, command[1:]), args)
+		if (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: %v, want %q", line, err, want)
 		}
 	}
 }
@@ -130,7 +103,7 @@ func TestDurationsMayHaveDaysAndWeeks(t *testing.T) {
 }
 
 func TestABooleanFlagTakesYesAndNo(t *testing.T) {
-	command, _ := arrange(exampleRoot(), strings.Fields("lockctl run r --shared=Yes -n=off --reason=no --tree"), true)
+	command, _ := arrange(exampleRoot(), strings.Fields("lockctl run r --shared=Yes -n=off --reason=no --tree"))
 	const want = "lockctl run --shared=true --nonblock=false --reason=no --tree"
 	if got := strings.Join(command, " "); got != want {
 		t.Errorf("%s, want %s", got, want)

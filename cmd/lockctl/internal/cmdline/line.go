@@ -12,26 +12,21 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"lockd/cmd/lockctl/internal/exit"
-	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
 
-// A Line is the command line of one execution of lockctl. Set Stdin, Out and IsKnown, call Prepare,
+// A Line is the command line of one execution of lockctl. Set Stdin and Out, call Prepare,
 // then Run.
 type Line struct {
 	// Stdin has the answers to questions.
 	Stdin io.Reader
 	Out   *render.Printer
-	// IsKnown reports whether the cluster knows a name that looks like a pattern, or with isPrefix a name that begins
-	// with it. It returns true if it cannot tell.
-	IsKnown func(c *cli.Context, k locks.Kind, name string, isPrefix bool) bool
+
 	// Args are all arguments, AfterDashes those that follow "--" or belong to ssh. Run sets both.
 	Args, AfterDashes []string
 
 	// name is the HelpName of the command.
 	name string
-	// mistake is what looks wrong in Args, until the user has been told.
-	mistake *mistake
 }
 
 // CompletionFlag is the last argument when a shell asks for candidates. Package
@@ -48,7 +43,7 @@ func (l *Line) Run(ctx context.Context, root *cli.App, args []string) error {
 		if slices.Contains(args[:last], "--") {
 			return nil
 		}
-		command, others := arrange(root, args[:last], true)
+		command, others := arrange(root, args[:last])
 		return root.RunContext(ctx, slices.Concat(command, others, []string{"--generate-bash-completion"}))
 	}
 	if at := startOfSSHArguments(root, args); at >= 0 {
@@ -61,14 +56,16 @@ func (l *Line) Run(ctx context.Context, root *cli.App, args []string) error {
 		return exit.Usagef(`there is no flag "export": nothing could stop a shell that has lost its lock. ` +
 			`Let the script lock itself with the line in "lockctl run --help"`)
 	}
-	command, others := arrange(root, usualWords(args), l.AfterDashes != nil)
-	if named := findCommand(root.Commands, command[1:]); named != nil {
-		l.mistake = findMistake(named, l.Args)
-		l.name = named.HelpName
-	}
 	for _, word := range args {
 		if !utf8.ValidString(word) {
 			return exit.Usagef("%q is not UTF-8", word)
+		}
+	}
+	command, others := arrange(root, usualWords(args))
+	if named := findCommand(root.Commands, command[1:]); named != nil {
+		l.name = named.HelpName
+		if err := checkWords(named, l.Args); err != nil && !slices.Contains(command, "--help") {
+			return err
 		}
 	}
 	if len(others) > 0 {
@@ -98,7 +95,7 @@ func (l *Line) checkCommandLine(c *cli.Context) error {
 	if c.Command.HelpName != l.name {
 		return nil // a group above the command
 	}
-	return l.refuseMistake(c)
+	return l.checkNames(c)
 }
 
 // Arguments returns the command's arguments, with those after "--". It returns a usage error unless
@@ -125,11 +122,4 @@ func (l *Line) Command() string { return cmp.Or(l.name, "lockctl") }
 // String returns the line for a shell.
 func (l *Line) String() string {
 	return render.JoinFunc(append([]string{"lockctl"}, l.Args[1:]...), " ", render.ShellQuote)
-}
-
-// SayMistake says what the line probably meant, unless it looks right or the user has been told.
-func (l *Line) SayMistake() {
-	if l.mistake != nil {
-		l.Out.Say("%v", l.mistake)
-	}
 }

@@ -1,9 +1,8 @@
 package cmdline
 
 import (
+	"cmp"
 	"fmt"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -16,24 +15,8 @@ import (
 	"lockd/internal/textfile"
 )
 
-// Almost every word is a valid name, so a forgotten "--" or quote would make lockctl lock words that
-// were meant as something else. lockctl refuses such a line, and shows how to write either meaning.
-
-// mistake says why a command line probably does not mean what it says.
-type mistake struct {
-	why string
-	// meant is the likely command line, without the program's name, or nil if there is none.
-	meant []string
-	// otherwise says how to write the same command so that lockctl accepts it.
-	otherwise string
-}
-
-func (m *mistake) String() string {
-	if m.meant == nil {
-		return m.why + "."
-	}
-	return fmt.Sprintf("%s. You may have meant:\n  lockctl %s", m.why, render.QuotedWords(m.meant))
-}
+// Almost every word is a valid name, so a forgotten "--" or quote would make lockctl lock words that were meant as
+// something else. The rules here depend on the line alone, and docs/lockctl/mistakes.md lists them all.
 
 // operand is a word of the command line that is no flag, no value of a flag and no command.
 type operand struct {
@@ -77,194 +60,116 @@ func operandsOf(command *cli.Command, args []string) (found []operand) {
 	return found
 }
 
-// findMistake returns nil if args, a command line for command, look right.
-func findMistake(command *cli.Command, args []string) *mistake {
-	operands := operandsOf(command, args)
-	isRun, dashes := command.HelpName == "lockctl run", slices.Index(args, "--")
-	if isRun && dashes < 0 {
-		return nil // "run" refuses that
-	}
+// checkWords returns a usage error if args, a command line for command, break one of the rules.
+func checkWords(command *cli.Command, args []string) error {
 	if command.HelpName == "lockctl ssh" {
 		return nil // its arguments are not lockctl's
 	}
-	if m := swallowedFlag(command, args); m != nil {
-		return m
+	if err := checkFlagValues(command, args); err != nil {
+		return err
 	}
-	takesNames := command.ArgsUsage != ""
-	isLiteral := slices.Contains(args[:max(dashes, 0)], "--literal")
-	for i := range operands {
-		// Several names may all follow the flags.
-		if m := unquotedText(args, operands, i, takesNames); m != nil && (i > 0 || !takesManyNames(command)) {
-			return m
+	operands := operandsOf(command, args)
+	if command.HelpName == "lockctl run" && len(operands) > 1 {
+		if err := checkDashes(operands, args); err != nil {
+			return err
 		}
-		if m := unquotedTime(args, operands[i]); m != nil {
-			return m
-		}
-		if m := detachedValue(args, operands[i]); m != nil && (len(operands) > 1 || !needsName(command)) {
-			return m
-		}
-		if isRun && !isLiteral && isProgram(operands, i, args[dashes+1:]) {
-			return forgottenDashes(args, operands[i], i == 0)
+	}
+	if needsName := command.ArgsUsage != "" && command.ArgsUsage[0] != '['; needsName && len(operands) == 1 {
+		return checkTime(args, operands[0])
+	}
+	for i, o := range operands {
+		if err := cmp.Or(checkText(o, i), checkTime(args, o), checkDetached(args, o)); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// swallowedFlag recognises a flag in the place of a value, as "--run-id $EMPTY --tree" leaves it.
-func swallowedFlag(command *cli.Command, args []string) *mistake {
+// checkFlagValues refuses a flag in the place of a value, as "--run-id $EMPTY --tree" leaves it.
+func checkFlagValues(command *cli.Command, args []string) error {
 	for i := 1; i+1 < len(args) && args[i] != "--"; i++ {
 		if !TakesValue(command.Flags, args[i]) {
 			continue
 		}
 		flag, value := args[i], args[i+1]
 		name, _, _ := strings.Cut(strings.TrimLeft(value, "-"), "=")
-		m := &mistake{otherwise: "write " + flag + "=" + render.ShellQuote(value)}
+		isFlag := strings.HasPrefix(value, "-") && findFlag(command.Flags, name) != nil
 		switch {
 		case value == "--":
-			m.why = flag + " has no value, because -- ends the flags"
-			return m
-		case strings.HasPrefix(value, "-") && findFlag(command.Flags, name) != nil,
-			splitShort(command.Flags, value) != nil:
-			m.why = fmt.Sprintf("%s has no value, because %s is a flag", flag, render.Pasteable(value))
-			return m
+			return exit.Usagef("%s has no value, because -- ends the flags", flag)
+		case isFlag, splitShort(command.Flags, value) != nil:
+			return exit.Usagef("%s has no value, because %s is a flag. If that is the value, write %[1]s=%[2]s",
+				flag, render.Pasteable(value))
 		}
 		i++
 	}
 	return nil
 }
 
-// textFlags take free text.
-var textFlags = []string{"reason", "client-name", "failure", "search"}
+// dashedPrograms are often called with a "--" of their own.
+var dashedPrograms = strings.Fields(`aws-vault bundle cargo docker dotnet git helm kubectl npm npx oc pnpm podman
+	ssh sudo uv yarn`)
 
-// unquotedText recognises operands[i] as the second word of a flag's text.
-func unquotedText(args []string, operands []operand, i int, takesNames bool) *mistake {
-	first := operands[i]
-	if first.flag == nil || !slices.Contains(textFlags, first.flag.Names()[0]) || first.value == "" ||
-		strings.ContainsAny(first.value, " \t") { // that was quoted
-		return nil
+// checkDashes refuses several operands among which CMD may have begun.
+func checkDashes(operands []operand, args []string) error {
+	dashes := slices.Index(args, "--")
+	if dashes < 0 {
+		return exit.Usagef("put -- before CMD: lockctl run REF... -- CMD [ARG...]")
 	}
-	words := 1
-	for i+words < len(operands) && operands[i+words].at == first.at+words {
-		words++
-	}
-	if takesNames && words == len(operands) {
-		words-- // the last one is the name
-	}
-	if words == 0 || i == 0 && strings.Contains(first.word, "/") { // flags first, then names
-		return nil
-	}
-	flag, end := "--"+first.flag.Names()[0], first.at+words
-	text := strings.Join(args[first.at-1:end], " ")
-	return &mistake{
-		why: fmt.Sprintf("without quotes, %s is only %s, and %s is not part of it",
-			flag, render.Pasteable(first.value), render.Pasteable(strings.Join(args[first.at:end], " "))),
-		meant:     slices.Concat(args[1:first.at-1], []string{text}, args[end:]),
-		otherwise: "put all names before " + flag,
-	}
-}
-
-// timeFlags take a point in time.
-var timeFlags = []string{"since", "until"}
-
-// unquotedTime recognises o as the second word of a time, as in "--since 2 hours ago".
-func unquotedTime(args []string, o operand) *mistake {
-	if o.flag == nil || !slices.Contains(timeFlags, o.flag.Names()[0]) {
-		return nil
-	}
-	for end := len(args); end > o.at; end-- {
-		rest := " " + strings.Join(args[o.at:end], " ")
-		if _, isTime := parsePeriod(o.value+rest, time.Now(), past); isTime {
-			return &mistake{
-				why:       fmt.Sprintf("without quotes, --%s is only %s", o.flag.Names()[0], render.Pasteable(o.value)),
-				meant:     slices.Concat(args[1:o.at-1], []string{args[o.at-1] + rest}, args[end:]),
-				otherwise: "put the name before --" + o.flag.Names()[0],
-			}
+	for i, o := range operands {
+		isProgram := slices.Contains(dashedPrograms, o.word) || i > 0 && strings.HasPrefix(o.word, "./")
+		if isProgram && !slices.Contains(args[:dashes], "--literal") {
+			return exit.Usagef("%s looks like a program, but CMD begins only after the first \"--\".\n"+
+				"If that is a name, add --literal.", render.Pasteable(o.word))
 		}
 	}
 	return nil
 }
 
-// detachedValue recognises o as a part of the flag before it, as in "--shared false" or "--wait 5 m".
-func detachedValue(args []string, o operand) *mistake {
+var (
+	textFlags = []string{"reason", "client-name", "failure", "search"}
+	timeFlags = []string{"since", "until"}
+)
+
+// checkText refuses the operand with index i as the second word of a flag's text. The names may all follow the flags.
+func checkText(o operand, i int) error {
+	if i == 0 || o.flag == nil || !slices.Contains(textFlags, o.flag.Names()[0]) || len(strings.Fields(o.value)) != 1 {
+		return nil
+	}
+	return o.refuse("without quotes, --%s is only %s", o.flag.Names()[0], render.Pasteable(o.value))
+}
+
+// checkTime refuses o as the second word of a time, as in "--since 2 hours ago".
+func checkTime(args []string, o operand) error {
+	if o.flag == nil || !slices.Contains(timeFlags, o.flag.Names()[0]) {
+		return nil
+	}
+	for end := len(args); end > o.at; end-- {
+		if _, isTime := parsePeriod(o.value+" "+strings.Join(args[o.at:end], " "), time.Now(), past); isTime {
+			return o.refuse("without quotes, --%s is only %s", o.flag.Names()[0], render.Pasteable(o.value))
+		}
+	}
+	return nil
+}
+
+// checkDetached refuses o as a part of the flag before it, as in "--shared false" or "--wait 5 m".
+func checkDetached(args []string, o operand) error {
 	if o.flag == nil {
 		return nil
 	}
-	flag := "--" + o.flag.Names()[0]
-	m := &mistake{otherwise: "put all names before " + flag}
 	_, isBoolean := textfile.ParseBool(o.word)
 	_, isDuration := duration.ParseSum(strings.ToLower(o.value + " " + o.word))
-	var joined string
 	switch {
 	case !o.flag.TakesValue() && isBoolean && !strings.Contains(args[o.at-1], "="):
-		m.why, joined = fmt.Sprintf("%s takes a value only after \"=\", so %s is a name", flag, o.word), "="+o.word
+		return o.refuse(`--%s takes a value only after "="`, o.flag.Names()[0])
 	case isDurationFlag(o.flag) && isDuration:
-		m.why = fmt.Sprintf("%s is only %s, and %s is a name", flag, usualDuration(o.value), o.word)
-		joined = strings.ToLower(o.word)
-	default:
-		return nil
+		return o.refuse("--%s is only %s", o.flag.Names()[0], usualDuration(o.value))
 	}
-	m.meant = slices.Concat(args[1:o.at-1], []string{args[o.at-1] + joined}, args[o.at+1:])
-	return m
+	return nil
 }
 
-var (
-	// dashedPrograms are often called with a "--" of their own. They count even if they are not installed.
-	dashedPrograms = strings.Fields(`aws-vault bundle cargo docker dotnet git helm kubectl npm npx oc pnpm podman
-		ssh sudo uv yarn`)
-	// usualNames are installed programs that are more likely the names of locks.
-	usualNames = strings.Fields("groups host install mail sync test users")
-)
-
-// isProgram reports whether operands[i] of "run" looks like the beginning of CMD.
-func isProgram(operands []operand, i int, command []string) bool {
-	word, isLast := operands[i].word, i == len(operands)-1
-	isWord := func(w string) bool { return filepath.Base(w) == filepath.Base(word) }
-	switch {
-	case isLast && (i == 0 || slices.ContainsFunc(command, isWord)): // a lock that is named after its job
-		return false
-	case slices.Contains(dashedPrograms, word):
-		return true
-	case i == 0, slices.Contains(usualNames, word):
-		return false
-	}
-	_, err := exec.LookPath(word)
-	return err == nil
-}
-
-func forgottenDashes(args []string, program operand, lacksName bool) *mistake {
-	inserted := []string{"--"}
-	if lacksName {
-		inserted = []string{"REF", "--"}
-	}
-	m := &mistake{
-		why: fmt.Sprintf("%s is a program, but CMD begins only after the first \"--\"",
-			render.Pasteable(program.word)),
-		meant: slices.Concat(args[1:program.at], inserted, args[program.at:]),
-	}
-	if m.otherwise = addLiteral; !strings.Contains(program.word, "/") {
-		m.otherwise = "write " + render.Pasteable("/"+program.word) + ", which is the same reference"
-	}
-	return m
-}
-
-// refuseMistake returns a usage error if the line looks like a mistake.
-func (l *Line) refuseMistake(c *cli.Context) error {
-	m := l.mistake
-	l.mistake = nil
-	if m == nil {
-		m = l.findPattern(c)
-	} else if len(l.names(c.Command)) > 1 && (!takesManyNames(c.Command) || c.Bool("key")) {
-		return exit.Usagef("%v", m) // the line cannot be right
-	}
-	if m == nil {
-		return nil
-	}
-	return exit.Usagef("%v\nIf the line is right, %s.", m, m.otherwise)
-}
-
-func takesManyNames(command *cli.Command) bool { return strings.Contains(command.ArgsUsage, "REF...") }
-
-// needsName reports whether command cannot do without an operand. Its only operand is then no part of a flag.
-func needsName(command *cli.Command) bool {
-	return command.ArgsUsage != "" && !strings.HasPrefix(command.ArgsUsage, "[")
+// refuse says why o, which follows a flag, is no part of it.
+func (o operand) refuse(format string, args ...any) error {
+	return exit.Usagef("%s, so %s would be a name.\nIf it is one, put all names before --%s.",
+		fmt.Sprintf(format, args...), render.Pasteable(o.word), o.flag.Names()[0])
 }

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"lockd/cmd/lockctl/internal/locks"
 	"lockd/internal/cilog"
 	"lockd/internal/refusal"
 )
@@ -30,12 +31,19 @@ func Printable(text string) string {
 // QuotedWords returns words as part of a POSIX shell's command line.
 func QuotedWords(words []string) string { return JoinFunc(words, " ", Pasteable) }
 
-// Command returns a line of lockctl for one name, such as "lockctl break NAME --token 7". A name that looks like a
-// flag comes last, after "--".
+// Command returns a line of lockctl for one name, such as "lockctl break NAME --token 7".
 func Command(words, name string, flags ...string) string {
-	args := append([]string{name}, flags...)
-	if strings.HasPrefix(name, "-") {
-		args = slices.Concat(flags, []string{"--", name})
+	if locks.Reference.RuleForNew(name) != "" {
+		flags = append(slices.Clip(flags), "--literal")
+	}
+	return CommandForID(words, name, flags...)
+}
+
+// CommandForID is Command for a run or a session. An argument that looks like a flag comes last, after "--".
+func CommandForID(words, id string, flags ...string) string {
+	args := append([]string{id}, flags...)
+	if strings.HasPrefix(id, "-") {
+		args = slices.Concat(flags, []string{"--", id})
 	}
 	return "lockctl " + strings.TrimSpace(words) + " " + QuotedWords(args)
 }

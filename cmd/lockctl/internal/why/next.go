@@ -42,7 +42,7 @@ func (e *Explanation) Steps() []advice.Step {
 			user = []string{"--user", h.User}
 		}
 		if !locks.HasEnded(h.Hold) {
-			all = append(all, step(render.Command("runs show", h.RunID, user...), "see the tree lock that covers it"))
+			all = append(all, step(render.CommandForID("runs show", h.RunID, user...), "see the tree lock that covers it"))
 		}
 	}
 	for _, t := range render.Shown(e.Above) {
@@ -98,7 +98,7 @@ func (e *Explanation) runStep(flags, effect string) []advice.Step {
 	if e.Kind == locks.Key && strings.HasPrefix(e.Name, "-") {
 		return []advice.Step{}
 	}
-	if strings.ContainsAny(e.Name, "*,$ ") || strings.Contains(e.Name, "/...") { // it may look like a mistake
+	if e.Kind.RuleForNew(e.Name) != "" {
 		flags += "--literal "
 	}
 	return []advice.Step{step("lockctl run "+e.Kind.Flag()+flags+render.PasteableRef(e.Name)+" -- CMD", effect)}
