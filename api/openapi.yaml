@@ -1210,7 +1210,7 @@ paths:
       tags: [users]
       operationId: addUser
       summary: Add a user
-      description: The response is 503 until all members of a new cluster's initial-cluster vote.
+      description: The response is 503 until all members of a new cluster's initial-cluster have joined.
       requestBody:
         required: true
         content:
@@ -1865,7 +1865,7 @@ paths:
       security: []
       operationId: logout
       summary: Sign a browser out
-      description: Without a quorum, the response is 503, and this node tells the others when the quorum is back.
+      description: Without a quorum, the response is 503. This node then tells the others later, unless it stops first.
       responses:
         "200":
           description: The cookie is deleted. All nodes refuse its copies.

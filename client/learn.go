@@ -94,14 +94,15 @@ func (c *Client) learnFrom(at *node) {
 		return
 	}
 	var voters []string
+	given := c.nodes.givenNodes()
 	for _, addr := range got.ClientURLs {
-		if addr = canonicalURL(addr); isNodeURL(addr) && !slices.Contains(voters, addr) && len(voters) < maxLearned {
+		if addr = spelledAs(given, addr); isNodeURL(addr) && !slices.Contains(voters, addr) && len(voters) < maxLearned {
 			voters = append(voters, addr)
 		}
 	}
 	others := slices.DeleteFunc(c.Addrs(), func(addr string) bool { return slices.Contains(voters, addr) })
 	isNew := func(addr string) bool { return findNode(c.nodes.givenNodes(), addr) < 0 }
-	if canonicalURL(got.Self) != at.url || slices.ContainsFunc(voters, isNew) && c.hasProxy(others) {
+	if spelledAs([]*node{at}, got.Self) != at.url || slices.ContainsFunc(voters, isNew) && c.hasProxy(others) {
 		c.nodes.learn(nil)
 		return
 	}
@@ -127,7 +128,7 @@ func (c *Client) hasProxy(addrs []string) bool {
 	var asking sync.WaitGroup
 	for _, addr := range addrs {
 		asking.Go(func() {
-			if got := c.askForVoters(addr, proxyTimeout); got != nil && canonicalURL(got.Self) != addr {
+			if got := c.askForVoters(addr, proxyTimeout); got != nil && spelledAs(c.nodes.givenNodes(), got.Self) != addr {
 				found.Store(true)
 			}
 		})

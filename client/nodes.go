@@ -288,7 +288,7 @@ func (n *nodes) answered(at *node, leader string) {
 	defer n.mu.Unlock()
 	at.failures, at.pausedUntil, at.avoidedUntil, at.lastSign = 0, time.Time{}, time.Time{}, time.Now()
 	if leader != "" && leader != n.named {
-		n.named, n.leader = leader, canonicalURL(leader)
+		n.named, n.leader = leader, spelledAs(n.given, leader)
 	}
 	if n.own.avoidedUntil.After(time.Now()) && slices.Contains(n.all, at) { // at may have been forgotten meanwhile
 		n.own = at
@@ -331,13 +331,29 @@ func jitter(d time.Duration) time.Duration {
 	return d + rand.N(d/2+1)
 }
 
-// canonicalURL returns the same text for different spellings of a node's URL.
+// spelledAs returns the URL of the node in list that raw names, or else its canonicalURL.
+func spelledAs(list []*node, raw string) string {
+	withoutDot := func(address string) string {
+		scheme, host, _ := strings.Cut(address, "://")
+		return scheme + "://" + hostname.Canonical(host)
+	}
+	raw = canonicalURL(raw)
+	for _, at := range list {
+		if withoutDot(at.url) == withoutDot(raw) {
+			return at.url
+		}
+	}
+	return raw
+}
+
+// canonicalURL returns the same text for different spellings of a node's URL. A final dot of the host stays, because it
+// keeps a lookup from the search domains.
 func canonicalURL(raw string) string {
 	u, err := url.Parse(raw)
 	if err != nil || strings.HasPrefix(raw, wire.SocketScheme) {
 		return raw
 	}
-	u.Host = hostname.Canonical(u.Host)
+	u.Host = strings.ToLower(u.Host)
 	u.Path = strings.TrimRight(u.Path, "/")
 	return u.String()
 }

@@ -173,3 +173,15 @@ func TestABusyClientTriesAnUnreachableLeaderLessAndLessOften(t *testing.T) {
 		}
 	})
 }
+
+func TestAFinalDotStaysForLookupsAndNamesTheSameNode(t *testing.T) {
+	n := newNodes([]string{"https://N1.test.:7410", "https://n2.test:7410"})
+	for named, want := range map[string]string{
+		"https://n1.test:7410": "https://n1.test.:7410", "https://N2.test.:7410": "https://n2.test:7410",
+		"https://n3.test:7410": "https://n3.test:7410",
+	} {
+		if got := spelledAs(n.given, named); got != want {
+			t.Errorf("%s: %s, want %s", named, got, want)
+		}
+	}
+}

@@ -58,7 +58,9 @@ rules and the same file changes nothing, and succeeds.
 				return err
 			}
 			add := func() (*api.Credentials, error) { return r.cluster.UserAddWith(ctx, ask) }
-			_, err = a.writeCredentials(ctx, r, add)
+			if _, err = a.writeCredentials(ctx, r, add); errors.Is(err, client.ErrNoLeader) {
+				return exit.With(exit.NoQuorum, errors.New(render.ErrorText(err))) // a new cluster may well have a leader
+			}
 			return err
 		}),
 	}

@@ -91,7 +91,7 @@ func (p *program) setupCommand(command *cli.Command, write func(*cli.Context, *e
 	loader := &config.Loader{Installation: p.installation, Setup: true}
 	command.Flags = config.WithBooleanWords(append(command.Flags, &cli.BoolFlag{
 		Name:  "force",
-		Usage: "continue even if a node contacts this machine, has a different cluster key, or is in --initial-cluster",
+		Usage: "continue even if --initial-cluster lists others, or a node contacts this machine or has another key",
 	}))
 	command.Flags, command.OnUsageError = append(loader.Flags(), command.Flags...), onUsageError
 	command.Action = func(c *cli.Context) error {

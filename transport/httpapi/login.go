@@ -87,7 +87,7 @@ func (h *loginHandler) logout(x *exchange, _ *request) *api.Problem {
 	if isNew { // the browser has forgotten the sign-in, so it cannot ask again
 		go h.repeatSignOut(ticket)
 	}
-	return p
+	return api.NewProblem(api.CodeOutcomeUnknown, "this node refuses the sign-in, and tells the others when it can")
 }
 
 func (h *loginHandler) recordSignOut(ctx context.Context, ticket signin.Ticket) *api.Problem {

@@ -71,10 +71,10 @@ func (h *userHandler) addUser(x *exchange, r *request) *api.Problem {
 // checkFounders returns a problem while the cluster is still forming, because credentials would lack addresses.
 // Clients repeat the request.
 func (h *userHandler) checkFounders() *api.Problem {
-	isNew := func(m membership.Listed) bool { return m.State == membership.Joining || m.State == membership.Follower }
+	isNew := func(m membership.Listed) bool { return m.State == membership.Joining }
 	if joined := len(slices.DeleteFunc(h.Node.ListMembers(), isNew)); h.Founders > 1 && joined < h.Founders {
-		return api.NewProblem(api.CodeNoLeader, fmt.Sprintf("only %d of the %d members in initial-cluster vote yet, "+
-			"so credentials could lack addresses; start the others", joined, h.Founders))
+		return api.NewProblem(api.CodeNoLeader, fmt.Sprintf("only %d of the %d members in initial-cluster have "+
+			"joined, so credentials would lack addresses; start the others, or correct that list", joined, h.Founders))
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"strings"
 
+	"lockd/internal/hostname"
 	"lockd/internal/unixsocket"
 )
 
@@ -53,6 +54,12 @@ func withSockets(dial func(ctx context.Context, network, address string) (net.Co
 func proxyFor(request *http.Request) (*url.URL, error) {
 	if _, found := socketPath(request.URL.Hostname()); found {
 		return nil, nil
+	}
+	if host := request.URL.Hostname(); strings.HasSuffix(host, ".") { // NO_PROXY may name it without that dot
+		same := &url.URL{Scheme: request.URL.Scheme, Host: hostname.Canonical(request.URL.Host)}
+		if proxy, err := http.ProxyFromEnvironment(&http.Request{URL: same}); proxy == nil {
+			return nil, err
+		}
 	}
 	return http.ProxyFromEnvironment(request)
 }

@@ -73,7 +73,7 @@ func (a Access) SayRemedies(out *render.Printer, commandLine string, err error, 
 			"its authority in LOCKD_CACERT; after a new cluster key or a restore, get new credentials " +
 			"(sudo lockctl user refresh FILE)")
 	case errors.As(err, new(*tls.CertificateVerificationError)):
-		out.Say("look at the node's certificate, and at the clocks")
+		out.Say("look at the node's certificate, and at the clocks. If a node has a new name, save \"lockctl ca\" again")
 	case a.FromCredentials && errors.Is(err, client.ErrUnreachable) && !errors.Is(err, client.ErrNoLeader):
 		out.Say("if members were replaced, the addresses in the credentials are out of date: get new ones " +
 			"(sudo lockctl user refresh FILE)")

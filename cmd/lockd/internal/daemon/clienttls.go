@@ -59,10 +59,12 @@ func (c *clientTLS) certificateFor(name string) (*tls.Certificate, error) {
 	return c.derived.get(hosts)
 }
 
-// isDefault reports whether leaf, from --tls-cert, is the certificate for callers that send no name.
+// isDefault reports whether leaf, from --tls-cert, is the certificate for callers that send no name. One that also has
+// DNS names leaves an advertised IP address to the cluster's CA, because all credentials depend on that.
 func isDefault(leaf *x509.Certificate, port *config.ClientPort) bool {
 	hasIP := func(host string) bool { return isIP(host) && leaf.VerifyHostname(host) == nil }
-	return leaf.VerifyHostname(port.Host()) == nil || slices.ContainsFunc(port.Hosts, hasIP)
+	isForPage := len(leaf.DNSNames) > 0 && isIP(port.Host())
+	return leaf.VerifyHostname(port.Host()) == nil || !isForPage && slices.ContainsFunc(port.Hosts, hasIP)
 }
 
 // isAdvertised reports whether callers at the node's client URL get leaf, from --tls-cert.

@@ -65,6 +65,8 @@ func TestEachCallerGetsACertificateThatItTrusts(t *testing.T) {
 		{"10.0.0.4", "page.test", "", "10.0.0.4", "credentials"},
 		{"10.0.0.4", "balancer.test", "", "10.0.0.4", "credentials"},
 		{"10.0.0.4", "page.test 10.0.0.99", "", "10.0.0.4", "credentials"},
+		{"10.0.0.4", "page.test 10.0.0.100", "", "10.0.0.4", "credentials"},
+		{"n4.test", "page.test 10.0.0.100", "", "10.0.0.100", "company"},
 		{"n4.test", "page.test", "n4.test", "n4.test", "credentials"},
 		{"n4.test", "*.page.test", "a.page.test", "a.page.test", "company"},
 
