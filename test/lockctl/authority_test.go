@@ -52,7 +52,8 @@ get() { curl -fsS --noproxy '*' --cacert copy.pem --connect-to ::${1#https://} h
 get $N2 localhost
 get $N1 first.test
 get $N3 127.0.0.1
-if get $N3 later.test; then exit 1; fi
+get $N3 third.test
+if get $N3 first.test; then exit 1; fi
 
 : Away from a node, the output is the same.
 LOCKD_ADDR=$N1 LOCKD_CREDENTIALS=ci.lockd lockctl ca | cmp - copy.pem
@@ -88,7 +89,7 @@ func TestASavedCopyOfTheCAWorksAndStaysOutOfCredentials(t *testing.T) {
 	}
 	n2, n3 := cluster.Nodes[1], cluster.Nodes[2]
 	n2.Args = []string{"--advertise=" + strings.Replace(n2.URL, "127.0.0.1", "localhost", 1)}
-	n3.Args = []string{"--allow-host=later.test"} // n1 does not know it, as with a later member
+	n3.Args = []string{"--allow-host=third.test"} // n1 must ask n3 for it
 	cluster.Nodes[0].Args = []string{"--allow-host=first.test"}
 	cluster.StartAll()
 	if output, err := cmd.CombinedOutput(); err != nil {
