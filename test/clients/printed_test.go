@@ -56,16 +56,17 @@ func (x *trial) secretSettings() []secretSetting {
 		return []string{"HTTPS_PROXY=" + proxy, fmt.Sprint("LOCKD_ADDR=https://locks:", closedPort)}
 	}
 	proxy := x.startProxy()
-	const inAddress, inFileName, unreachable = "an address contains", "a file name belongs there", "proxy|locks:"
+	const inAddress, inFileName, unreachable = "an address contains", "LOCKD_CACERT", "proxy|locks:"
 	return []secretSetting{
 		{"valid", "occupied", nil},
 		{"cut-off credentials", "cut off", []string{`LOCKD_CREDENTIALS={"token":"` + token}},
-		{"token as credentials", "credentials: ", []string{"LOCKD_CREDENTIALS=" + token}},
-		{"key as credentials", "credentials: ", []string{"LOCKD_CREDENTIALS=" + key}},
+		{"token as credentials", "LOCKD_CREDENTIALS", []string{"LOCKD_CREDENTIALS=" + token}},
+		{"key as credentials", "LOCKD_CREDENTIALS", []string{"LOCKD_CREDENTIALS=" + key}},
+		{"credentials in base64", "LOCKD_CREDENTIALS", []string{"LOCKD_CREDENTIALS=eyJ0" + marker + "/w=="}},
 		{"token as CA", inFileName, []string{"LOCKD_CACERT=" + token}},
 		{"key as CA", inFileName, []string{"LOCKD_CACERT=" + key}},
 		{"private key as CA", inFileName, []string{"LOCKD_CACERT=-----BEGIN PRIVATE KEY-----\n" + marker}},
-		{"key as address", inAddress, []string{"LOCKD_ADDR=" + key}},
+		{"key as address", "an address is not a URL", []string{"LOCKD_ADDR=" + key}},
 		{"password in the credentials' address", inAddress,
 			[]string{"LOCKD_ADDR=", credentials(strings.Replace(x.Nodes[0].URL, "//", "//ci:"+marker+"@", 1))}},
 		{"proxy refuses", unreachable, viaProxy(strings.Replace(proxy, "se%2Ecret", marker, 1))},

@@ -35,8 +35,8 @@ func (x *trial) restartWithNewCA(n *real.Node) string {
 	return string(ca)
 }
 
-// restartWithCertificate restarts a node with a certificate that ca has signed.
-func (x *trial) restartWithCertificate(n *real.Node, certificate tls.Certificate, ca []byte) {
+// saveCertificate returns a file with the certificate, its chain and its key.
+func (x *trial) saveCertificate(certificate tls.Certificate) string {
 	private, err := x509.MarshalPKCS8PrivateKey(certificate.PrivateKey)
 	x.must(err)
 	text := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})
@@ -45,7 +45,12 @@ func (x *trial) restartWithCertificate(n *real.Node, certificate tls.Certificate
 	}
 	file := filepath.Join(x.TempDir(), "node.pem")
 	x.must(os.WriteFile(file, text, 0o600))
+	return file
+}
 
+// restartWithCertificate restarts a node with a certificate that ca has signed.
+func (x *trial) restartWithCertificate(n *real.Node, certificate tls.Certificate, ca []byte) {
+	file := x.saveCertificate(certificate)
 	transport := &http.Transport{DisableKeepAlives: true}
 	x.HTTP.Transport = real.Authenticate(transport)
 	transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(ca)
@@ -123,13 +128,13 @@ func outlivesKeyRotation(x *trial) {
 	transport := &http.Transport{DisableKeepAlives: true}
 	x.HTTP.Transport = real.Authenticate(transport)
 	transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(ca)
+	// On loopback, only a tls-cert turns TLS on. This one leaves the nodes' addresses to the cluster's CA.
+	page := x.saveCertificate(*x.issue(&x509.Certificate{DNSNames: []string{"page.test"}}, nil))
 	for _, n := range x.Nodes {
 		n.Kill()
 		key := filepath.Join(n.Dir, "cluster.key")
 		x.must(old.WriteFile(key))
-		// A node derives its certificate from the key only beyond loopback, and counts this spelling as such.
-		port := strings.TrimPrefix(n.URL, "https://127.0.0.1")
-		n.Args = []string{"--cluster-key=" + key, "--listen=LOCALHOST" + port, "--advertise=" + n.URL}
+		n.Args = []string{"--cluster-key=" + key, "--tls-cert=" + page, "--tls-key=" + page}
 	}
 	x.StartAll()
 	file := x.AddUser("ci", "lock prod")

@@ -46,7 +46,6 @@ var scenarios = []struct {
 	{name: "tells of a failure, and keeps the lock after it", run: tellsAndKeepsFailures},
 	{name: "tells only the type of an error", run: tellsOnlyTheTypeOfAnError},
 	{name: "repeats no secret in an address", run: repeatsNoSecretInAnAddress},
-	{name: "repeats no secret that was given in place of a file", run: repeatsNoSecretInPlaceOfAFile},
 	{name: "reports a success only for a success", run: reportsOutcomes},
 	{name: "states the outcome in each release", run: statesOutcomes},
 	{name: "takes no plain release, close or exit for a success", run: claimsNoSuccess},

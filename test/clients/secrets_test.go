@@ -1,7 +1,6 @@
 package clients
 
 import (
-	"slices"
 	"strings"
 )
 
@@ -18,16 +17,5 @@ func repeatsNoSecretInAnAddress(x *trial) {
 	for _, address := range []string{"http://ci:SECRET@127.0.0.1:1", "ci:SECRET@127.0.0.1:1", token, "http://a?t=SECRET"} {
 		d.do(step{Do: "lock", Client: address, Config: options{"addresses": []string{address}}}).want("(failed|invalid) .*" +
 			"an address (contains a user, a password or a token: put the token into the credentials|is not a URL [^S]*)")
-	}
-}
-
-func repeatsNoSecretInPlaceOfAFile(x *trial) {
-	env := x.env
-	for _, variable := range []string{"LOCKD_CREDENTIALS", "LOCKD_CACERT"} {
-		x.env = append(slices.Clip(env), variable+"=eyJ0SECRET/x==")
-		line := x.console().do(step{Do: "lock"}).next()
-		if !strings.Contains(line, variable) || strings.Contains(line, "SECRET") {
-			x.Errorf("%s: %s", variable, line)
-		}
 	}
 }

@@ -114,8 +114,8 @@ class Cluster:
         try:
             return read_bytes(self._ca_file) if self._ca_file else (credentials.get("ca") or "").encode()
         except OSError as error:
-            number = error.errno or 0  # its text repeats the value, which may be a secret
-        raise OSError(number, os.strerror(number), "LOCKD_CACERT")
+            why = error.strerror  # the error itself repeats the value, which may be a secret
+        raise Error(f"LOCKD_CACERT: cannot open the file: {why}")
 
     def _trust(self, ca: bytes) -> ssl.SSLContext:
         return trust(self._ca_file, ca) if self._ca_file else new_context(cadata=ca.decode())
