@@ -83,7 +83,7 @@ func TestLockctlSSHQuotesForEveryShell(t *testing.T) {
 			runSteps(t, cluster, shellCheck(`
 				printf '#!/bin/sh\nshift $(($# - 1)); exec $SHELL -c "$1"\n' >ssh; chmod +x ssh
 				export PATH=$PWD:$PATH SHELL=`+shell+`
-				lockctl run '=a\\ "b" $(c) !d;'"'e\\" -- lockctl ssh web1 "cd / && printenv 'LOCKD_REF'" 2>log`,
+				lockctl run --literal '=a\\ "b" $(c) !d;'"'e\\" -- lockctl ssh web1 "cd / && printenv 'LOCKD_REF'" 2>log`,
 				`=a\\ "b" $(c) !d;'e\`))
 			// Each line of a script is fenced, and no fence shows it in its arguments.
 			runSteps(t, cluster, shellCheck(`

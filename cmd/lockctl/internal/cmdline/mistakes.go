@@ -113,6 +113,9 @@ var dashedPrograms = strings.Fields(`aws-vault bundle cargo docker dotnet git he
 // checkDashes refuses several operands among which CMD may have begun.
 func checkDashes(operands []operand, args []string) error {
 	dashes := slices.Index(args, "--")
+	if o := operands[1]; dashes < 0 && o.flag == nil && strings.HasPrefix(args[o.at-1], "-") {
+		return nil // it may be the value of an unknown flag, whose refusal says more
+	}
 	if dashes < 0 {
 		return exit.Usagef("put -- before CMD: lockctl run REF... -- CMD [ARG...]")
 	}
