@@ -12,7 +12,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"lockd/api"
-	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/lockenv"
@@ -178,9 +177,6 @@ func attributesOf(c *cli.Context) api.Attributes {
 // maxHoldFor is the cluster's limit for --for and --keep-on-failure.
 const maxHoldFor = 365 * 24 * time.Hour
 
-// maxMinHold is the cluster's limit for --min-hold.
-const maxMinHold = 24 * time.Hour
-
 // maxWait is the cluster's limit for --wait.
 const maxWait = 366 * 24 * time.Hour
 
@@ -287,39 +283,6 @@ func (a *app) sendKeyAcquire(ctx context.Context, r *request, ask api.KeyAcquire
 		return []api.Name{{Key: ask.Key}}, err
 	})
 	return got, err
-}
-
-// An optionList collects the options of "run" for the flags that are given.
-type optionList []client.Option
-
-func (l *optionList) addIf(given bool, option client.Option) {
-	if given {
-		*l = append(*l, option)
-	}
-}
-
-// nameOptions returns the options that say what to lock. "run" itself adds those for --run-id, --ttl and --wait, which
-// also have an effect when they are left out.
-func nameOptions(c *cli.Context) (options optionList) {
-	options.addIf(c.IsSet("reason"), client.Reason(reasonOf(c)))
-	options.addIf(c.IsSet("limit"), client.Limit(limitOf(c)))
-	options.addIf(c.IsSet("any"), client.Any(attributesOf(c).Any))
-	options.addIf(whereOf(c) != nil, client.Where(whereOf(c)...))
-	options.addIf(c.Bool("shared"), client.Shared())
-	options.addIf(c.Bool("tree"), client.Tree())
-	options.addIf(c.IsSet("through"), client.AlsoThrough(c.StringSlice("through")...))
-	return options
-}
-
-// jobOptions returns the options by which a job affects the queue, or the name after its release.
-func jobOptions(c *cli.Context) (options optionList) {
-	options.addIf(c.Bool("latest"), client.Latest())
-	options.addIf(c.Bool("first"), client.First())
-	options.addIf(c.IsSet("build-number"), client.BuildNumber(buildNumberOf(c)))
-	options.addIf(c.IsSet("min-hold"), client.MinHold(c.Duration("min-hold")))
-	options.addIf(c.Bool("until-success"), client.UntilSuccess())
-	options.addIf(c.IsSet("keep-on-failure"), client.KeepOnFailure(c.Duration("keep-on-failure")))
-	return options
 }
 
 // wantedStrength returns the mode and the scope that --shared and --tree ask for.

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"embed"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,7 +13,6 @@ import (
 	"lockd/api"
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/cmdline"
-	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/health"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
@@ -26,33 +24,6 @@ const (
 	// maxCandidates bounds the names that are offered.
 	maxCandidates = 200
 )
-
-// The scripts are our own, because those of package cli run the command line that they
-// complete through eval, and break names at colons.
-//
-//go:embed completion
-var completionScripts embed.FS
-
-func (a *app) completionCommand() *cli.Command {
-	return &cli.Command{
-		Name: "completion", Usage: "print a script that lets your shell complete commands, flags and names", ArgsUsage: "bash|zsh|fish",
-		Description: `The shell asks the cluster that LOCKD_ADDR names for keys, references, runs, sessions and
-nodes. If the cluster does not answer within half a second, it offers no names.
-
-  lockctl completion bash > /etc/bash_completion.d/lockctl
-  lockctl completion zsh > "${fpath[1]}/_lockctl"
-  lockctl completion fish > ~/.config/fish/completions/lockctl.fish`,
-		BashComplete: a.complete(completeWords("bash", "zsh", "fish")),
-		Action: a.withArguments(1, 1, func(c *cli.Context, args []string) error {
-			script, err := completionScripts.ReadFile("completion/lockctl." + args[0])
-			if err != nil {
-				return exit.Usagef("%s: %q: choose bash, zsh or fish", c.Command.HelpName, args[0])
-			}
-			_, err = a.out.Stdout.Write(script)
-			return err
-		}),
-	}
-}
 
 // completion is a command line up to the cursor.
 type completion struct {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -70,19 +69,6 @@ func (a *app) namedCluster(c *cli.Context) (named lockenv.Cluster, err error) {
 		}
 	}
 	return named, err
-}
-
-// clusterToInherit returns the cluster that the commands under a lock must use.
-func (a *app) clusterToInherit(c *cli.Context) (lockenv.Cluster, error) {
-	named, err := a.namedCluster(c)
-	if err != nil || len(named.Addrs) > 0 || named.Credentials != "" || named.TokenFile != "" {
-		return named, err
-	}
-	// Those commands find the socket of an installed node by themselves, if they may use it.
-	if path, err := a.findSocket(c); err == nil && !filepath.IsAbs(path) {
-		named.Addrs = []string{"unix:" + path}
-	}
-	return named, nil
 }
 
 // checkConnectionFlags refuses a flag that has no effect on a client with config.

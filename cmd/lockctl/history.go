@@ -80,7 +80,7 @@ func (a *app) history(ctx context.Context, r *request) error {
 }
 
 func (a *app) shortHistory(ctx context.Context, r *request) error {
-	if _, err := a.line.Arguments(r.Context, 1, 1); err != nil {
+	if err := a.line.CheckCount(r.args, 1, 1); err != nil {
 		return err
 	}
 	defer a.hintKinds(ctx, r, kindOf(r.Context))()

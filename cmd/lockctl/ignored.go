@@ -38,20 +38,6 @@ var allIgnoredFlags = []ignoredFlags{
 
 const socketNeedsNoToken = "the Unix socket of a node needs no token"
 
-// refuseIgnoredFlags makes each command call checkFlags before its action.
-func refuseIgnoredFlags(commands []*cli.Command) {
-	for _, command := range commands {
-		action := command.Action
-		command.Action = func(c *cli.Context) error {
-			if err := checkFlags(c); err != nil {
-				return c.Command.OnUsageError(c, err, false)
-			}
-			return action(c)
-		}
-		refuseIgnoredFlags(command.Subcommands)
-	}
-}
-
 // checkFlags returns an error for a flag that the command would ignore. An empty value usually comes from a variable
 // that is not set, and must not select another cluster.
 func checkFlags(c *cli.Context) error {

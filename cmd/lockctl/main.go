@@ -13,7 +13,9 @@ import (
 
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
+	"lockd/cmd/lockctl/internal/cmd/job"
 	"lockd/cmd/lockctl/internal/cmdline"
+	"lockd/cmd/lockctl/internal/cmdutil"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/health"
 	"lockd/cmd/lockctl/internal/lockenv"
@@ -38,10 +40,13 @@ func main() {
 
 // app is one execution of lockctl.
 type app struct {
-	stdin io.Reader
-	out   *render.Printer
-	env   lockenv.Env
-	line  *cmdline.Line
+	host *cmdutil.Host
+	// isFormer says that a command of this package has run.
+	isFormer bool
+	stdin    io.Reader
+	out      *render.Printer
+	env      lockenv.Env
+	line     *cmdline.Line
 
 	// socketDenied says that lockctl would have used the Unix socket of a node, if it were root.
 	socketDenied bool
@@ -54,13 +59,8 @@ type app struct {
 }
 
 func newApp(stdin io.Reader, stdout, stderr io.Writer, env lockenv.Env) *app {
-	out := &render.Printer{
-		Stdout: stdout, Screen: render.ScreenOf(stdout, env.Get),
-		Stderr: stderr, ErrScreen: render.ScreenOf(stderr, env.Get),
-	}
-	a := &app{stdin: stdin, out: out, env: env}
-	a.line = &cmdline.Line{Stdin: stdin, Out: out}
-	return a
+	h := cmdutil.NewHost(stdin, stdout, stderr, env)
+	return &app{host: h, stdin: stdin, out: h.Out, env: env, line: h.Line}
 }
 
 // run does what args ask and returns the exit code.
@@ -81,12 +81,15 @@ func (a *app) run(ctx context.Context, args []string) int {
 		defer stop()
 	}
 	err := a.line.Run(ctx, a.root(args...), args)
+	a.gotInterrupt = errors.Is(context.Cause(ctx), exit.Interrupted{Signal: syscall.SIGINT})
+	if !a.isFormer {
+		return a.host.Finish(ctx, err)
+	}
 	code := exit.Code(ctx, err)
 	stopped := a.explainStoppedNode(err)
 	if text := cmp.Or(stopped, advice.ExplainIn(a.line.Command(), err)); text != "" {
 		a.out.Say("%s", text)
 	}
-	a.gotInterrupt = errors.Is(context.Cause(ctx), exit.Interrupted{Signal: syscall.SIGINT})
 	access := advice.Access{SocketDenied: a.socketDenied, FromCredentials: health.FromCredentials(a.config)}
 	access.Unconfigured = a.isUnconfigured && stopped == ""
 	access.SayRemedies(a.out, a.line.String(), err, code)
@@ -102,37 +105,13 @@ func (a *app) root(args ...string) *cli.App {
 		UsageText:   usage,
 		Description: description + "\n\nExit codes:\n\n" + exit.List(),
 		Version:     buildinfo.Describe(version),
-		Writer:      a.out.Stdout, ErrWriter: a.out.Stderr,
-		HideHelpCommand:           true,
-		ExitErrHandler:            func(*cli.Context, error) {},
-		EnableBashCompletion:      true,
-		DisableSliceFlagSeparator: true, // a name may have a comma
-		BashComplete:              a.complete(nil),
 	}
-	a.line.Prepare(root, a.sections(args), a.commonFlags)
-	refuseIgnoredFlags(root.Commands)
+	if len(args) > 1 && args[1] == "run" {
+		a.host.Prepare(root, []cmdutil.Section{{Commands: []*cmdutil.Command{job.Run()}}})
+	} else {
+		a.host.Prepare(root, a.sections(root))
+	}
 	return root
-}
-
-// commonFlags are those of every command.
-func (a *app) commonFlags() []cli.Flag {
-	return []cli.Flag{
-		&cli.StringFlag{Name: "credentials",
-			Usage: "`FILE` with the addresses of the nodes, their CA and your token (LOCKD_CREDENTIALS)"},
-		&cli.StringFlag{Name: "addr", Usage: "client `URLS` of the nodes, separated by commas, or unix:PATH for the Unix socket of one (LOCKD_ADDR)"},
-		&cli.StringFlag{Name: "token-file", Usage: "`FILE` with the bearer token (LOCKD_TOKEN_FILE)"},
-		&cli.StringFlag{Name: "cacert", Usage: "`FILE` with the CAs that sign the nodes' certificates (LOCKD_CACERT)"},
-		&cli.StringFlag{Name: "client-cert", Usage: "`FILE` with your certificate, for a proxy that asks for one (LOCKD_CLIENT_CERT)"},
-		&cli.StringFlag{Name: "client-key", Usage: "`FILE` with the key of your certificate (LOCKD_CLIENT_KEY)"},
-		&cli.DurationFlag{
-			Name: "timeout", Value: run.DefaultTimeout, Usage: "give up after `DURATION` without an answer",
-			DefaultText: "5s, or up to 1m while a node is working on the command",
-		},
-		&cli.StringFlag{
-			Name: "output", Aliases: []string{"o"}, Value: render.FormatTable, Destination: &a.out.Format,
-			Usage: "answer in `FORMAT`: table, json, or plain (tabs and no header, for cut and awk)",
-		},
-	}
 }
 
 // request is what a command that asks the cluster needs: its flags, its arguments and

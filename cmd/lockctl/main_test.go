@@ -14,6 +14,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"lockd/cmd/lockctl/internal/cmd/job"
 	"lockd/cmd/lockctl/internal/cmdline"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/test/testenv"
@@ -51,7 +52,7 @@ func parse(t *testing.T, words []string) (command string, args []string, err err
 	for _, c := range cmdline.DocumentedCommands(root)[1:] {
 		c.Action = func(c *cli.Context) (err error) {
 			command = c.Command.HelpName
-			args, err = a.line.Arguments(c, 0, -1)
+			args = append(c.Args().Slice(), a.line.AfterDashes...)
 			return err
 		}
 	}
@@ -125,11 +126,12 @@ func TestEveryCommandHasAnExampleThatIsRight(t *testing.T) {
 // A flag that several commands describe in the same words stands once, in the last section. A command
 // with groups of flags lists all of its own.
 func TestTheCommandReferenceIsWhatHelpSays(t *testing.T) {
-	all := cmdline.DocumentedCommands(testApp(io.Discard).root())
+	a := testApp(io.Discard)
+	all := cmdline.DocumentedCommands(a.root())
 	const heading = "Flags:"
 	uses := make(map[string]int)
 	for _, c := range all {
-		if flagGroups[c.HelpName] != nil {
+		if a.line.Groups(c) != nil {
 			continue
 		}
 		_, flags, _ := strings.Cut(markdown(c, heading), heading+"\n\n")
@@ -148,7 +150,7 @@ func TestTheCommandReferenceIsWhatHelpSays(t *testing.T) {
 	for i, c := range all {
 		summary := strings.ToUpper(c.Usage[:1]) + c.Usage[1:] + "."
 		page += "\n## " + cmdline.PageName(c) + "\n\n" + summary + "\n"
-		if groups := flagGroups[c.HelpName]; groups != nil {
+		if groups := a.line.Groups(c); groups != nil {
 			page += "\n" + groupedMarkdown(c, groups)
 			continue
 		}
@@ -192,7 +194,7 @@ func TestManualPagesKeepWhatRoffWouldTakeForItsOwn(t *testing.T) {
 		Name: "tool", Usage: "do it", Description: ".so is text,\n'and' so is \\n.\n\n  tool --now",
 		Flags: []cli.Flag{&cli.StringFlag{Name: "in", Usage: ".env or another `FILE`"}},
 	}
-	if err := cmdline.WriteManual(app, nil, "1.0", dir); err != nil {
+	if err := new(cmdline.Line).WriteManual(app, "1.0", dir); err != nil {
 		t.Fatal(err)
 	}
 	page, err := os.ReadFile(filepath.Join(dir, "tool.1"))
@@ -327,7 +329,7 @@ func TestTheHelpOfRunFitsTwoScreens(t *testing.T) {
 
 // The script run_self in test/lockctl tries the line of the help.
 func TestTheManualHasTheSelfLockingLineOfTheHelp(t *testing.T) {
-	joined := regexp.MustCompile(`\\\n +`).ReplaceAllString(runSummary, "")
+	joined := regexp.MustCompile(`\\\n +`).ReplaceAllString(job.Run().Layout.Summary, "")
 	line := regexp.MustCompile(`\[ .*unset LOCKED`).FindString(joined)
 	for _, page := range []string{"../../README.md", "../../docs/lockctl/script.md"} {
 		if text, err := os.ReadFile(page); line == "" || !strings.Contains(string(text), line) {

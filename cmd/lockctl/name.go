@@ -18,8 +18,8 @@ import (
 // makes no client.
 func (a *app) withArguments(least, most int, do func(*cli.Context, []string) error) cli.ActionFunc {
 	return func(c *cli.Context) error {
-		args, err := a.line.Arguments(c, least, most)
-		if err != nil {
+		args := append(c.Args().Slice(), a.line.AfterDashes...)
+		if err := a.line.CheckCount(args, least, most); err != nil {
 			return err
 		}
 		return do(c, args)

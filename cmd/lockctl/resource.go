@@ -9,17 +9,11 @@ import (
 
 	"lockd/api"
 	"lockd/cmd/lockctl/internal/advice"
-	"lockd/cmd/lockctl/internal/cmdline"
 	"lockd/cmd/lockctl/internal/inventory"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 	"lockd/cmd/lockctl/internal/why"
 )
-
-func (a *app) resourceCommand() *cli.Command {
-	return cmdline.Group("resource", "devices that jobs select by their labels, and jobs that must run",
-		a.resourceSet(), a.resourceRemove(), a.resourceList(), a.resourceApply())
-}
 
 func (a *app) resourceList() *cli.Command {
 	return &cli.Command{

@@ -33,8 +33,7 @@ func ExplainIn(command string, err error) string {
 	switch {
 	case isOwn && own.Code == exit.Usage:
 		return text + "\nTry: " + command + " --help"
-	case errors.Is(err, client.ErrNoLeader) && command == "lockctl leader transfer": // the old leader may still lead
-		return text + "\n\"lockctl status\" shows the leader, and the voters that are ready to take over."
+	case errors.Is(err, client.ErrNoLeader) && errors.As(err, new(*explainedError)):
 	case errors.Is(err, client.ErrNoLeader): // a node has answered, so the addresses are right
 		return text + "\nThe cluster has no leader. \"lockctl status\" shows which nodes are missing."
 	case errors.Is(err, syscall.ECONNREFUSED):
@@ -162,6 +161,14 @@ var nextSteps = map[api.Code]string{
 func TransferFailed(err error) error {
 	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Problem.Code == api.CodeInvalidRequest {
 		return &explainedError{err, RefusalText(err) + "\n`lockctl status` lists the members"}
+	}
+	return MayHaveLeader(err, "\n\"lockctl status\" shows the leader, and the voters that are ready to take over.")
+}
+
+// MayHaveLeader is for a command that may get no_leader although the cluster has one. hint replaces the usual one.
+func MayHaveLeader(err error, hint string) error {
+	if errors.Is(err, client.ErrNoLeader) {
+		return &explainedError{err, render.ErrorText(err) + hint}
 	}
 	return err
 }

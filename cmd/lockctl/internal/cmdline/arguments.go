@@ -54,9 +54,9 @@ func arrange(root *cli.App, args []string) (command, others []string) {
 	return append(command, flags...), others
 }
 
-// startOfSSHArguments returns where the arguments of ssh begin, or -1 if args name another command than "ssh". They
-// follow lockctl's long flags, since ssh has none of that kind.
-func startOfSSHArguments(root *cli.App, args []string) int {
+// startOfForeign returns where the arguments of another program begin, or -1 unless args name a command whose Tail is
+// Foreign. They follow lockctl's long flags, since ssh has none of that kind.
+func (l *Line) startOfForeign(root *cli.App, args []string) int {
 	skipFlags := func(at int, known []cli.Flag, prefix string) int {
 		for at < len(args) && args[at] != "--" {
 			if !strings.HasPrefix(args[at], prefix) && args[at] != "-h" {
@@ -70,10 +70,10 @@ func startOfSSHArguments(root *cli.App, args []string) int {
 		return min(at, len(args))
 	}
 	at := skipFlags(1, root.Flags, "-")
-	if at == len(args) || args[at] != "ssh" {
+	if at == len(args) || l.grammars[root.Command(args[at])].Tail != Foreign {
 		return -1
 	}
-	return skipFlags(at+1, root.Command("ssh").Flags, "--")
+	return skipFlags(at+1, root.Command(args[at]).Flags, "--")
 }
 
 // splitShort splits one-letter flags that are written together, as getopt(3) allows: "-nE0"

@@ -28,7 +28,7 @@ func exampleRoot() *cli.App {
 	root := &cli.App{Name: "lockctl"}
 	new(Line).Prepare(root, []Section{{Commands: []*cli.Command{
 		command("run"), command("hold"), command("list"),
-		Group("lock", "", command("acquire")), Group("session", "", command("open")),
+		{Name: "lock", Subcommands: []*cli.Command{command("acquire")}},
 	}}}, func() []cli.Flag { return []cli.Flag{&cli.StringFlag{Name: "output", Aliases: []string{"o"}}} })
 	return root
 }
@@ -79,7 +79,11 @@ func TestMistakesAreToldFromRightCommandLines(t *testing.T) {
 		}
 		root := exampleRoot()
 		command, _ := arrange(root, args)
-		err := checkWords(findCommand(root.Commands, command[1:]), args)
+		named, grammar := findCommand(root.Commands, command[1:]), Grammar{TakesNames: true}
+		if named.Name == "run" {
+			grammar.Tail = Program
+		}
+		err := checkWords(named, grammar, args)
 		if (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: %v, want %q", line, err, want)
 		}

@@ -18,17 +18,12 @@ type Section struct {
 	Commands []*cli.Command
 }
 
-// Group returns a command that only has others below it.
-func Group(name, usage string, commands ...*cli.Command) *cli.Command {
-	return &cli.Command{Name: name, Usage: usage, Subcommands: commands, Action: needsCommand}
-}
-
 // Prepare gives root its commands, and gives each of them the flags that common returns, a help and the
-// checks of l. A command without a completion of its own gets that of root.
+// checks of l.
 func (l *Line) Prepare(root *cli.App, sections []Section, common func() []cli.Flag) {
-	root.Flags, root.Action, root.OnUsageError = common(), needsCommand, badFlags
+	root.Flags, root.Action, root.OnUsageError = common(), NeedsCommand, badFlags
 	addSections(root, sections)
-	l.prepare(root.Name, root.Commands, common, root.BashComplete)
+	l.prepare(root.Name, root.Commands, common)
 	root.Setup()
 	for _, c := range root.Commands {
 		c.HelpName = root.Name + " " + c.Name // Setup has put the root's name before it once more
@@ -69,57 +64,19 @@ DESCRIPTION:
    {{template "descriptionTemplate" .}}
 `
 
-// A FlagGroup is a part of a long list of flags. Names are their names, separated by spaces.
-type FlagGroup struct{ Title, Names string }
-
-// firstName returns the name of the flag above which the title of g stands.
-func (g FlagGroup) firstName() string {
-	first, _, _ := strings.Cut(g.Names, " ")
-	return first
-}
-
-// TitleAbove returns the title of the group that begins with f, or "" if none does.
-func TitleAbove(f cli.Flag, groups []FlagGroup) string {
-	for _, g := range groups {
-		if g.firstName() == f.Names()[0] {
-			return g.Title
-		}
-	}
-	return ""
-}
-
-// GroupedHelp returns the CustomHelpTemplate of a command whose flags are in the order of groups. It shows
-// summary in place of the command's description, which is left to the manual.
-func GroupedHelp(groups []FlagGroup, summary string) string {
-	titles := ""
-	for _, g := range groups {
-		titles += fmt.Sprintf("{{if eq (index .Names 0) %q}}\n%s:\n{{end}}", g.firstName(), g.Title)
-	}
-	return `NAME:
-   {{template "helpNameTemplate" .}}
-
-USAGE:
-   {{template "usageTemplate" .}}
-{{range .VisibleFlags}}` + titles + `   {{.String}}
-{{end}}
-DESCRIPTION:
-   ` + strings.ReplaceAll(summary, "\n", "\n   ") + "\n"
-}
-
 // globalOptionsHelp closes the help of each command.
 const globalOptionsHelp = `
 "lockctl --help" lists the flags of all commands, such as --credentials and -o, and the exit codes.
 `
 
 // prepare completes commands that stand below parent.
-func (l *Line) prepare(parent string, commands []*cli.Command, flags func() []cli.Flag, complete cli.BashCompleteFunc) {
+func (l *Line) prepare(parent string, commands []*cli.Command, flags func() []cli.Flag) {
 	var common []cli.Flag
 	for _, f := range flags() {
 		common = append(common, commonFlag{&namedFlag{describedFlag: f.(describedFlag)}})
 	}
 	for _, c := range commands {
 		c.HelpName = parent + " " + c.Name
-		addLiteralFlag(c)
 		c.HideHelpCommand = true // else "help" could not be an argument
 		c.CustomHelpTemplate = cmp.Or(c.CustomHelpTemplate, cli.SubcommandHelpTemplate) + globalOptionsHelp
 		for i, f := range c.Flags {
@@ -136,11 +93,8 @@ func (l *Line) prepare(parent string, commands []*cli.Command, flags func() []cl
 			c.OnUsageError = badFlags
 		}
 		c.Before = l.checkCommandLine
-		if c.BashComplete == nil {
-			c.BashComplete = complete
-		}
 		if len(c.Subcommands) > 0 {
-			l.prepare(c.HelpName, c.Subcommands, flags, complete)
+			l.prepare(c.HelpName, c.Subcommands, flags)
 		}
 	}
 }
@@ -149,6 +103,7 @@ func (l *Line) prepare(parent string, commands []*cli.Command, flags func() []cl
 type describedFlag interface {
 	cli.DocGenerationFlag
 	cli.CategorizableFlag
+	cli.ActionableFlag
 }
 
 // namedFlag remembers its names. Package cli asks all flags for them at each look at one, and uses a regexp to answer.
@@ -178,8 +133,8 @@ type optionalFlag struct{ *namedFlag }
 func (optionalFlag) GetDefaultText() string { return "" }
 func (f optionalFlag) String() string       { return cli.FlagStringer(f) }
 
-// needsCommand handles a command line that names no command, or an unknown one.
-func needsCommand(c *cli.Context) error {
+// NeedsCommand handles a command line that names no command, or an unknown one.
+func NeedsCommand(c *cli.Context) error {
 	if word := c.Args().First(); word != "" {
 		var names []string
 		for _, known := range c.Command.VisibleCommands() {

@@ -2,5 +2,5 @@
 // before "--", durations may have days and weeks, and a legal line that looks like a mistake is
 // refused. It also asks for confirmations, and makes the help and the manual pages from the commands.
 //
-// The caller defines the commands and their flags. Start reading at line.go.
+// Package cmdutil gives it the commands. Start reading at line.go.
 package cmdline

@@ -22,11 +22,14 @@ type Line struct {
 	Stdin io.Reader
 	Out   *render.Printer
 
-	// Args are all arguments, AfterDashes those that follow "--" or belong to ssh. Run sets both.
+	// Args are all arguments, AfterDashes those that follow "--" or are Foreign. Run sets both.
 	Args, AfterDashes []string
 
 	// name is the HelpName of the command.
 	name string
+	// grammar is that of the command, and grammars has those of all.
+	grammar  Grammar
+	grammars map[*cli.Command]Grammar
 }
 
 // CompletionFlag is the last argument when a shell asks for candidates. Package
@@ -46,7 +49,7 @@ func (l *Line) Run(ctx context.Context, root *cli.App, args []string) error {
 		command, others := arrange(root, args[:last])
 		return root.RunContext(ctx, slices.Concat(command, others, []string{"--generate-bash-completion"}))
 	}
-	if at := startOfSSHArguments(root, args); at >= 0 {
+	if at := l.startOfForeign(root, args); at >= 0 {
 		args, l.AfterDashes = args[:at], args[at:]
 	} else if at := slices.Index(args, "--"); at >= 0 {
 		args, l.AfterDashes = args[:at], args[at+1:]
@@ -63,8 +66,8 @@ func (l *Line) Run(ctx context.Context, root *cli.App, args []string) error {
 	}
 	command, others := arrange(root, usualWords(args))
 	if named := findCommand(root.Commands, command[1:]); named != nil {
-		l.name = named.HelpName
-		if err := checkWords(named, l.Args); err != nil && !slices.Contains(command, "--help") {
+		l.name, l.grammar = named.HelpName, l.grammars[named]
+		if err := checkWords(named, l.grammar, l.Args); err != nil && !slices.Contains(command, "--help") {
 			return err
 		}
 	}
@@ -82,9 +85,9 @@ func isExportFlag(word string) bool {
 // checkCommandLine runs before every command, and before the groups above it.
 func (l *Line) checkCommandLine(c *cli.Context) error {
 	err := checkValues(c)
-	formats := render.Formats
-	if l.name == "lockctl resource list" {
-		formats = append(slices.Clip(formats), render.FormatCSV)
+	formats := l.grammar.Formats
+	if formats == nil {
+		formats = render.Formats
 	}
 	if !slices.Contains(formats, l.Out.Format) {
 		err = fmt.Errorf("--output %q: choose %s", l.Out.Format, strings.Join(formats, ", "))
@@ -92,28 +95,22 @@ func (l *Line) checkCommandLine(c *cli.Context) error {
 	if err != nil {
 		return c.Command.OnUsageError(c, err, false)
 	}
-	if c.Command.HelpName != l.name {
-		return nil // a group above the command
-	}
-	return l.checkNames(c)
+	return nil
 }
 
-// Arguments returns the command's arguments, with those after "--". It returns a usage error unless
-// there are least to most of them; a negative most means any number.
-func (l *Line) Arguments(c *cli.Context, least, most int) ([]string, error) {
-	args := slices.Concat(c.Args().Slice(), l.AfterDashes)
-	if len(args) < least || most >= 0 && len(args) > most {
-		want := fmt.Sprintf("%d to %d", least, most)
-		switch most {
-		case least:
-			want = fmt.Sprint(least)
-		case -1:
-			want = fmt.Sprintf("at least %d", least)
-		}
-		return nil, exit.Usagef("%s: wrong number of arguments: expected %s, got %d",
-			c.Command.HelpName, want, len(args))
+// CheckCount returns a usage error unless there are least to most args. A negative most means any number.
+func (l *Line) CheckCount(args []string, least, most int) error {
+	if len(args) >= least && (most < 0 || len(args) <= most) {
+		return nil
 	}
-	return args, nil
+	want := fmt.Sprintf("%d to %d", least, most)
+	switch most {
+	case least:
+		want = fmt.Sprint(least)
+	case -1:
+		want = fmt.Sprintf("at least %d", least)
+	}
+	return exit.Usagef("%s: wrong number of arguments: expected %s, got %d", l.name, want, len(args))
 }
 
 // Command returns the command that the line names, such as "lockctl key get", or else "lockctl".

@@ -11,14 +11,13 @@ import (
 )
 
 // WriteManual writes a manual page for each of DocumentedCommands into dir, which it creates.
-// groups holds the flag groups of the commands that have a GroupedHelp, by their HelpName.
-func WriteManual(root *cli.App, groups map[string][]FlagGroup, version, dir string) error {
+func (l *Line) WriteManual(root *cli.App, version, dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
 	for _, page := range DocumentedCommands(root) {
 		path := filepath.Join(dir, PageName(page)+".1")
-		text := manualPage(page, groups[page.HelpName], version)
+		text := manualPage(page, l.Groups(page), version)
 		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
 			return err
 		}

@@ -61,15 +61,15 @@ func operandsOf(command *cli.Command, args []string) (found []operand) {
 }
 
 // checkWords returns a usage error if args, a command line for command, break one of the rules.
-func checkWords(command *cli.Command, args []string) error {
-	if command.HelpName == "lockctl ssh" {
+func checkWords(command *cli.Command, g Grammar, args []string) error {
+	if g.Tail == Foreign {
 		return nil // its arguments are not lockctl's
 	}
 	if err := checkFlagValues(command, args); err != nil {
 		return err
 	}
 	operands := operandsOf(command, args)
-	if command.HelpName == "lockctl run" && len(operands) > 1 {
+	if g.Tail == Program && g.TakesNames && len(operands) > 1 {
 		if err := checkDashes(operands, args); err != nil {
 			return err
 		}

@@ -84,14 +84,8 @@ func explainValue(flags []cli.Flag, text string) string {
 // checkValues refuses values that no command can use. The cluster checks its own limits.
 func checkValues(c *cli.Context) error {
 	for _, f := range c.Command.Flags {
-		name := f.Names()[0]
-		switch {
-		case isDurationFlag(f) && c.Duration(name) < 0:
+		if name := f.Names()[0]; isDurationFlag(f) && c.Duration(name) < 0 {
 			return fmt.Errorf("--%s %v: a duration cannot be negative", name, c.Duration(name))
-		case name == "limit" && c.Uint(name) == 0 && c.IsSet(name): // the cluster would take it for the default
-			return fmt.Errorf("--%s 0: choose at least 1. To keep all runs out, take the lock yourself", name)
-		case name == "any" && c.Uint(name) == 0 && c.IsSet(name):
-			return fmt.Errorf("--%s 0: choose at least 1", name)
 		}
 	}
 	return nil

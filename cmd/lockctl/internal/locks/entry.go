@@ -115,3 +115,13 @@ func (k Kind) List(ctx context.Context, cluster *client.Client, page client.Page
 	}
 	return names, got.Next, got, nil
 }
+
+// TakeAway is a break. It sends ask, whose Ref is a name of kind k.
+func (k Kind) TakeAway(ctx context.Context, cluster *client.Client, ask api.LockBreak) (*api.BrokenAnswer, error) {
+	if k == Reference {
+		return cluster.LockBreak(ctx, ask)
+	}
+	return cluster.KeyBreak(ctx, api.KeyBreak{
+		Key: ask.Ref, Token: ask.Token, Request: ask.Request, Lift: ask.Lift, Reason: ask.Reason, Client: ask.Client,
+	})
+}

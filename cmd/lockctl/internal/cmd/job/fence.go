@@ -1,9 +1,11 @@
-package main
+package job
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -11,6 +13,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"lockd/cmd/lockctl/internal/advice"
+	"lockd/cmd/lockctl/internal/cmdline"
+	"lockd/cmd/lockctl/internal/cmdutil"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/fence"
 	"lockd/cmd/lockctl/internal/lockenv"
@@ -19,8 +23,17 @@ import (
 
 const fenceExample = `lockctl run prod/shop -- sh -c 'exec lockctl fence "$LOCKD_REF" "$LOCKD_FENCE" -- ./write.sh'`
 
-func (a *app) fenceCommand() *cli.Command {
-	return &cli.Command{
+type fenceOptions struct {
+	policyOptions
+	slot, dir cmdutil.Optional[string]
+	wait      cmdutil.Optional[time.Duration]
+	reset     bool
+}
+
+// Fence is "lockctl fence".
+func Fence() *cmdutil.Command {
+	o := new(fenceOptions)
+	return &cmdutil.Command{
 		Name: "fence", Usage: "on the target of a job, let only the newest holder work",
 		ArgsUsage: "NAME TOKEN -- CMD [ARG...]",
 		Description: `"lockctl run" cannot stop a command on another machine. Start it there with "lockctl fence",
@@ -41,88 +54,101 @@ can write to.
 
   ` + fenceExample + `
   lockctl fence --reset prod/shop  # after a cluster was recreated`,
-		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "slot", Usage: "the holder's slot `N`, if the lock has a limit"},
-			&cli.StringFlag{
-				Name: "dir", DefaultText: "~/.local/state/lockd/fence",
-				Usage: "keep the tokens in `DIR` (LOCKD_FENCE_DIR)",
-			},
-			&cli.DurationFlag{Name: "wait", Aliases: []string{"w"}, DefaultText: "no limit",
+		Flags: slices.Concat([]cli.Flag{
+			&cli.StringFlag{Name: "slot", Action: o.slot.Set, Usage: "the holder's slot `N`, if the lock has a limit"},
+			&cli.StringFlag{Name: "dir", DefaultText: "~/.local/state/lockd/fence", Action: o.dir.Set,
+				Usage: "keep the tokens in `DIR` (LOCKD_FENCE_DIR)"},
+			&cli.DurationFlag{Name: "wait", Aliases: []string{"w"}, DefaultText: "no limit", Action: o.wait.Set,
 				Usage: "exit with 75 if an older command has not stopped after `DURATION`"},
-			waitAllFlag(), signalFlag(), killAfterFlag(supervise.DefaultKillAfter.String()), killModeFlag(),
-			&cli.BoolFlag{Name: "reset", Usage: "forget the tokens of NAME, and run nothing"},
-		},
-		Action: func(c *cli.Context) error {
-			if c.Bool("reset") {
-				return a.withArguments(1, 1, a.resetFence)(c)
-			}
-			return a.executeFenced(c)
-		},
+			o.waitAllFlag(),
+		}, o.stopFlags(supervise.DefaultKillAfter.String()), []cli.Flag{
+			&cli.BoolFlag{Name: "reset", Destination: &o.reset, Usage: "forget the tokens of NAME, and run nothing"},
+		}),
+		Tail: cmdline.Program, Reach: cmdutil.Offline, Unused: []cmdutil.Unused{cmdutil.OneFormat()},
+		Run: o.run,
 	}
 }
 
-func (a *app) resetFence(c *cli.Context, args []string) error {
-	if c.IsSet("slot") {
+func (o *fenceOptions) run(_ context.Context, c *cmdutil.Call) error {
+	if o.reset {
+		return o.resetFence(c, slices.Concat(c.Args, c.Line.AfterDashes))
+	}
+	return o.executeFenced(c)
+}
+
+func (o *fenceOptions) resetFence(c *cmdutil.Call, args []string) error {
+	if flag := cmp.Or(cmdutil.NameIf(o.waitAll.IsSet, "wait-all"), cmdutil.NameIf(o.signal.IsSet, "signal"),
+		cmdutil.NameIf(o.killAfter.IsSet, "kill-after"), cmdutil.NameIf(o.killMode.IsSet, "kill-mode")); flag != "" {
+		return c.NoEffect(flag, "--reset runs nothing")
+	}
+	if err := c.Line.CheckCount(args, 1, 1); err != nil {
+		return err
+	}
+	if o.slot.IsSet {
 		return exit.Usagef("lockctl fence: --reset forgets the tokens of all slots: leave out --slot")
 	}
-	f, err := a.fenceOf(c, args[0])
+	f, err := o.fenceOf(c, args[0])
 	if err != nil {
 		return err
 	}
-	return f.Reset(c.Context)
+	return f.Reset(c.Untimed)
 }
 
-func (a *app) executeFenced(c *cli.Context) error {
-	command := a.line.AfterDashes
+func (o *fenceOptions) executeFenced(c *cmdutil.Call) error {
+	command := c.Line.AfterDashes
 	if len(command) == 0 {
 		return exit.Usagef("lockctl fence: name what to run: lockctl fence NAME TOKEN -- CMD [ARG...]")
 	}
-	name, claim, err := claimOf(c)
+	name, claim, err := o.claimOf(c.Args)
 	if err != nil {
 		return fmt.Errorf("lockctl fence: %w", err)
 	}
 	variables := []string{
 		lockenv.Ref + "=" + name, fmt.Sprint(lockenv.Token, "=", claim.Token),
-		a.env.LocksVariable(lockenv.Lock{Name: name, Token: claim.Token, Slot: claim.Slot}),
+		c.Env.LocksVariable(lockenv.Lock{Name: name, Token: claim.Token, Slot: claim.Slot}),
 	}
 	if claim.Slot != nil {
 		variables = append(variables, fmt.Sprint(lockenv.Slot, "=", *claim.Slot))
 	}
 	config := supervise.Config{
-		Args: command, Env: a.env.With(variables), Say: a.out.Say, Holds: "the fence", Verbose: a.out.ErrScreen.Width > 0,
+		Args: command, Env: c.Env.With(variables), Say: c.Out.Say, Holds: "the fence",
+		Verbose: c.Out.ErrScreen.Width > 0,
 	}
-	if config.Policy, err = policyOf(c, supervise.DefaultKillAfter); err != nil {
-		return err
+	if config.Policy, err = o.policy(supervise.DefaultKillAfter, ""); err != nil {
+		return fmt.Errorf("lockctl fence: %w", err)
 	}
 	if config.Path, err = exec.LookPath(command[0]); err != nil {
 		return advice.NotInPath(err, command)
 	}
-	f, err := a.fenceOf(c, name)
+	f, err := o.fenceOf(c, name)
 	if err != nil {
 		return err
 	}
-	return f.Execute(c.Context, claim, config, supervise.Files(a.stdin, a.out.Stdout, a.out.Stderr))
+	return f.Execute(c.Untimed, claim, config, supervise.Files(c.Stdin, c.Out.Stdout, c.Out.Stderr))
 }
 
-func claimOf(c *cli.Context) (name string, claim fence.Claim, err error) {
-	if c.IsSet("slot") { // it comes first, because an empty one swallows NAME
-		slot, err := strconv.Atoi(c.String("slot"))
+func (o *fenceOptions) claimOf(args []string) (name string, claim fence.Claim, err error) {
+	if o.slot.IsSet { // it comes first, because an empty one swallows NAME
+		slot, err := strconv.Atoi(o.slot.Value)
 		if err != nil || slot < 0 || slot > fence.MaxSlot {
 			return "", claim, exit.Usagef("--slot %q: write the value of $LOCKD_SLOT, a number from 0 to %d",
-				c.String("slot"), fence.MaxSlot)
+				o.slot.Value, fence.MaxSlot)
 		}
 		claim.Slot = &slot
 	}
-	name, token := c.Args().Get(0), c.Args().Get(1)
+	var token string
+	if len(args) > 1 {
+		name, token = args[0], args[1]
+	}
 	switch {
 	case name == "" || token == "": // ssh drops an empty argument
 		return "", claim, exit.Usagef("NAME or TOKEN is empty. A shell may have expanded $LOCKD_FENCE before "+
 			"\"lockctl run\" had set it. Use single quotes:\n  %s\nOver ssh, use:\n  %s",
 			fenceExample, sshExample)
-	case c.NArg() > 2:
+	case len(args) > 2:
 		return "", claim,
 			exit.Usagef("expected NAME and TOKEN, got %q. Over ssh, use \"lockctl ssh\", which quotes them",
-				c.Args().Slice())
+				args)
 	case strings.Contains(name+token, "\n"):
 		return "", claim, exit.Usagef("NAME or TOKEN has several lines, because the run holds several references. " +
 			"Pass one line of each")
@@ -135,21 +161,21 @@ func claimOf(c *cli.Context) (name string, claim fence.Claim, err error) {
 	return name, claim, nil
 }
 
-func (a *app) fenceOf(c *cli.Context, name string) (*fence.Fence, error) {
-	if c.IsSet("dir") && c.String("dir") == "" {
+func (o *fenceOptions) fenceOf(c *cmdutil.Call, name string) (*fence.Fence, error) {
+	if o.dir.IsSet && o.dir.Value == "" {
 		return nil, exit.Usagef("lockctl fence: --dir is empty")
 	}
-	f := &fence.Fence{Dir: cmp.Or(c.String("dir"), a.env.Get("LOCKD_FENCE_DIR")), Name: name, Out: a.out}
+	f := &fence.Fence{Dir: cmp.Or(o.dir.Value, c.Env.Get("LOCKD_FENCE_DIR")), Name: name, Out: c.Out}
 	if strings.HasPrefix(f.Dir, "~") || strings.HasPrefix(f.Dir, "$") {
 		return nil, exit.Usagef("lockctl fence: lockctl expands neither ~ nor variables, so each working directory "+
 			"would have its own %s, and its own tokens. Give an absolute path", f.Dir)
 	}
-	if c.IsSet("wait") {
-		f.WaitUntil = time.Now().Add(c.Duration("wait"))
+	if o.wait.IsSet {
+		f.WaitUntil = time.Now().Add(o.wait.Value)
 	}
 	if f.Dir == "" {
 		var err error
-		if f.Dir, err = fence.DefaultDir(a.env.Get("HOME")); err != nil {
+		if f.Dir, err = fence.DefaultDir(c.Env.Get("HOME")); err != nil {
 			return nil, fmt.Errorf("lockctl fence: %w. Use --dir to choose where the tokens are kept", err)
 		}
 	}

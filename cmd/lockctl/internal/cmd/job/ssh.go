@@ -1,4 +1,4 @@
-package main
+package job
 
 import (
 	"context"
@@ -12,15 +12,25 @@ import (
 
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
+	"lockd/cmd/lockctl/internal/cmdline"
+	"lockd/cmd/lockctl/internal/cmdutil"
 	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/lockenv"
 	"lockd/cmd/lockctl/internal/ssh"
 	"lockd/cmd/lockctl/internal/supervise"
 )
 
 const sshExample = `lockctl run prod/shop -- lockctl ssh web1 'cd app && ./deploy.sh'`
 
-func (a *app) sshCommand() *cli.Command {
-	return &cli.Command{
+type sshOptions struct {
+	policyOptions
+	dir cmdutil.Optional[string]
+}
+
+// SSH is "lockctl ssh".
+func SSH() *cmdutil.Command {
+	o := new(sshOptions)
+	return &cmdutil.Command{
 		Name: "ssh", Usage: "run a command on another machine, under the lock of this job",
 		ArgsUsage: "[SSH-OPTION...] HOST CMD [ARG...]",
 		Description: `Use it in place of ssh inside "lockctl run". The whole remote line runs in the account's shell
@@ -38,28 +48,31 @@ The flags below are for the fence on HOST, and go before ssh's arguments.
   lockctl run prod/shop -- rsync -a -e 'lockctl ssh' build/ web1:app/
   lockctl ssh --dir /var/lib/lockd-fence -p 2222 ci@web1 ./deploy.sh  # in a script under a lock`,
 		Flags: []cli.Flag{ // the one-letter flags belong to ssh
-			&cli.StringFlag{Name: "dir", DefaultText: "~/.local/state/lockd/fence", Usage: "keep the tokens in `DIR`"},
-			waitAllFlag(),
-			&cli.DurationFlag{Name: "kill-after", Value: supervise.DefaultKillAfter,
+			&cli.StringFlag{Name: "dir", DefaultText: "~/.local/state/lockd/fence", Action: o.dir.Set,
+				Usage: "keep the tokens in `DIR`"},
+			o.waitAllFlag(),
+			&cli.DurationFlag{Name: "kill-after", Value: supervise.DefaultKillAfter, Action: o.killAfter.Set,
 				Usage: "when the fence stops CMD, send KILL `DURATION` after TERM"},
 		},
-		Action: func(c *cli.Context) error { return fmt.Errorf("lockctl ssh: %w", a.execSSH(c)) },
+		Tail: cmdline.Foreign, Reach: cmdutil.ByItself, Unused: []cmdutil.Unused{cmdutil.OneFormat()},
+		Run: func(_ context.Context, c *cmdutil.Call) error { return fmt.Errorf("%s: %w", c.Name, o.exec(c)) },
 	}
 }
 
-// execSSH replaces this process with ssh, so it returns only an error.
-func (a *app) execSSH(c *cli.Context) error {
-	call, err := ssh.Parse(a.line.AfterDashes)
+// exec replaces this process with ssh, so it returns only an error.
+func (o *sshOptions) exec(c *cmdutil.Call) error {
+	call, err := ssh.Parse(c.Line.AfterDashes)
 	if err != nil {
 		return err
 	}
-	flags, err := a.remoteFenceFlags(c)
+	flags, err := o.fenceFlags(c.Env)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := withTimeout(c.Context, c, 0)
+	ctx, cancel := c.WithTimeout(c.Untimed, 0)
 	defer cancel()
-	held, err := a.env.EnclosingLocks(ctx, sync.OnceValues(func() (*client.Client, error) { return a.connect(c, nil) }))
+	connect := sync.OnceValues(func() (*client.Client, error) { return c.Link.Connect(c.Untimed, nil) })
+	held, err := c.Env.EnclosingLocks(ctx, connect)
 	if err != nil {
 		return err
 	}
@@ -75,24 +88,26 @@ func (a *app) execSSH(c *cli.Context) error {
 	if err != nil {
 		return advice.CannotStart(err)
 	}
-	if err := context.Cause(c.Context); err != nil {
+	if err := context.Cause(c.Untimed); err != nil {
 		return err
 	}
-	return advice.CannotStart(syscall.Exec(path, append([]string{"ssh"}, args...), a.env))
+	return advice.CannotStart(syscall.Exec(path, append([]string{"ssh"}, args...), c.Env))
 }
 
-func (a *app) remoteFenceFlags(c *cli.Context) (flags []string, err error) {
+// fenceFlags returns the flags of the "lockctl fence" on the other machine.
+func (o *sshOptions) fenceFlags(env lockenv.Env) (flags []string, err error) {
 	switch {
-	case c.IsSet("dir"): // sshd starts the command in the home directory
-		flags = append(flags, "--dir="+strings.TrimPrefix(c.String("dir"), "~/"))
-	case a.env.Get("LOCKD_FENCE_DIR") != "":
+	case o.dir.IsSet: // sshd starts the command in the home directory
+		flags = append(flags, "--dir="+strings.TrimPrefix(o.dir.Value, "~/"))
+	case env.Get("LOCKD_FENCE_DIR") != "":
 		return nil, exit.Usagef("LOCKD_FENCE_DIR applies only to this machine. " +
 			"Name the directory on the target with --dir, or unset the variable")
 	}
-	for _, name := range []string{"wait-all", "kill-after"} {
-		if c.IsSet(name) {
-			flags = append(flags, fmt.Sprintf("--%s=%v", name, c.Value(name)))
-		}
+	if o.waitAll.IsSet {
+		flags = append(flags, fmt.Sprint("--wait-all=", o.waitAll.Value))
+	}
+	if o.killAfter.IsSet {
+		flags = append(flags, fmt.Sprint("--kill-after=", o.killAfter.Value))
 	}
 	return flags, nil
 }

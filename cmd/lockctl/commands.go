@@ -1,0 +1,65 @@
+package main
+
+import (
+	"github.com/urfave/cli/v2"
+
+	"lockd/cmd/lockctl/internal/cmd/job"
+	"lockd/cmd/lockctl/internal/cmdutil"
+	"lockd/cmd/lockctl/internal/locks"
+)
+
+// sections has all commands, in the order of the help.
+func (a *app) sections(root *cli.App) []cmdutil.Section {
+	group := cmdutil.Group
+	return []cmdutil.Section{
+		{Title: "Take locks", Commands: []*cmdutil.Command{
+			job.Run(), job.SSH(), job.Fence(), a.former(a.holdCommand()), a.former(a.releaseCommand()),
+			group("resource", "devices that jobs select by their labels, and jobs that must run",
+				a.former(a.resourceSet()), a.former(a.resourceRemove()), a.former(a.resourceList()),
+				a.former(a.resourceApply())),
+		}},
+		{Title: "Stop work", Commands: []*cmdutil.Command{
+			a.former(a.freezeCommand()), a.former(a.unfreezeCommand()), a.former(a.freezesCommand()),
+			a.former(a.breakCommand()), a.former(a.promoteCommand()),
+		}},
+		{Title: "Look at locks", Commands: []*cmdutil.Command{
+			a.former(a.whyCommand()), a.former(a.listCommand()), a.former(a.topCommand()), a.former(a.uiCommand()),
+			a.former(a.watchCommand()), a.former(a.historyCommand()),
+			a.former(a.lossesCommand()),
+		}},
+		{Title: "Single steps for scripts", Commands: []*cmdutil.Command{
+			group("key", "concurrency keys",
+				a.former(a.keyAcquire()), a.former(a.keyRelease()), a.former(a.getCommand(locks.Key)),
+				a.former(a.pageCommand(locks.Key))),
+			group("lock", "reference locks",
+				a.former(a.lockAcquire()), a.former(a.lockRelease()), a.former(a.lockDowngrade()),
+				a.former(a.lockResetBuildNumber()),
+				a.former(a.getCommand(locks.Reference)), a.former(a.pageCommand(locks.Reference))),
+			group("session", "sessions",
+				a.former(a.sessionOpen()), a.former(a.sessionKeepalive()), a.former(a.sessionClose()),
+				a.former(a.sessionList())),
+			group("runs", "what a run holds and waits for", a.former(a.runsShow()), a.former(a.runsRelease())),
+		}},
+		{Title: "Operate the cluster", Commands: []*cmdutil.Command{
+			a.former(a.statusCommand()), a.former(a.checkCommand()),
+			group("leader", "the cluster's leader", a.former(a.leaderShow()), a.former(a.leaderTransfer())),
+			group("member", "who belongs to the cluster",
+				a.former(a.memberList()), a.former(a.memberInvite()), a.former(a.memberRemove()),
+				a.former(a.memberReplace())),
+			group("snapshot", "backups", a.former(a.snapshotSave()), a.former(a.snapshotInspect())),
+			a.former(a.thawCommand()),
+			group("upgrade", "new behaviour after an upgrade", a.former(a.upgradeFinish())),
+			a.former(a.profileCommand()),
+		}},
+		{Title: "Users and access", Commands: []*cmdutil.Command{
+			a.former(a.authorityCommand()),
+			group("user", "who may do what",
+				a.former(a.userAdd()), a.former(a.userList()), a.former(a.userShow()), a.former(a.userSet()),
+				a.former(a.userRefresh()), a.former(a.userRotate()), a.former(a.userRemove())),
+			a.former(a.canCommand()),
+			group("access", "whether the cluster needs tokens", a.former(a.accessShow()), a.former(a.accessClose())),
+			group("audit", "the record of all changes", a.former(a.auditVerify())),
+		}},
+		{Title: "Your shell", Commands: []*cmdutil.Command{completionCommand(), manCommand(root)}},
+	}
+}
