@@ -4,6 +4,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"lockd/cmd/lockctl/internal/cmd/job"
+	"lockd/cmd/lockctl/internal/cmd/lock"
 	"lockd/cmd/lockctl/internal/cmdutil"
 	"lockd/cmd/lockctl/internal/locks"
 )
@@ -13,7 +14,7 @@ func (a *app) sections(root *cli.App) []cmdutil.Section {
 	group := cmdutil.Group
 	return []cmdutil.Section{
 		{Title: "Take locks", Commands: []*cmdutil.Command{
-			job.Run(), job.SSH(), job.Fence(), a.former(a.holdCommand()), a.former(a.releaseCommand()),
+			job.Run(), job.SSH(), job.Fence(), lock.Hold(), lock.Release(),
 			group("resource", "devices that jobs select by their labels, and jobs that must run",
 				a.former(a.resourceSet()), a.former(a.resourceRemove()), a.former(a.resourceList()),
 				a.former(a.resourceApply())),
@@ -29,16 +30,13 @@ func (a *app) sections(root *cli.App) []cmdutil.Section {
 		}},
 		{Title: "Single steps for scripts", Commands: []*cmdutil.Command{
 			group("key", "concurrency keys",
-				a.former(a.keyAcquire()), a.former(a.keyRelease()), a.former(a.getCommand(locks.Key)),
-				a.former(a.pageCommand(locks.Key))),
+				lock.KeyAcquire(), lock.KeyRelease(), lock.Get(locks.Key), lock.List(locks.Key)),
 			group("lock", "reference locks",
-				a.former(a.lockAcquire()), a.former(a.lockRelease()), a.former(a.lockDowngrade()),
-				a.former(a.lockResetBuildNumber()),
-				a.former(a.getCommand(locks.Reference)), a.former(a.pageCommand(locks.Reference))),
+				lock.Acquire(), lock.LockRelease(), lock.LockDowngrade(), lock.LockResetBuildNumber(),
+				lock.Get(locks.Reference), lock.List(locks.Reference)),
 			group("session", "sessions",
-				a.former(a.sessionOpen()), a.former(a.sessionKeepalive()), a.former(a.sessionClose()),
-				a.former(a.sessionList())),
-			group("runs", "what a run holds and waits for", a.former(a.runsShow()), a.former(a.runsRelease())),
+				lock.SessionOpen(), lock.SessionKeepalive(), lock.SessionClose(), lock.SessionList()),
+			group("runs", "what a run holds and waits for", lock.RunsShow(), lock.RunsRelease()),
 		}},
 		{Title: "Operate the cluster", Commands: []*cmdutil.Command{
 			a.former(a.statusCommand()), a.former(a.checkCommand()),

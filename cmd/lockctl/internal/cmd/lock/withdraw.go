@@ -1,4 +1,4 @@
-package main
+package lock
 
 import (
 	"cmp"
@@ -13,6 +13,7 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/cmdutil"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/supervise"
@@ -28,7 +29,8 @@ var errReaderGone = exit.With(exit.Signal+int(syscall.SIGHUP),
 // An acquisition is one acquire of "hold", "lock acquire" or "key acquire". Its request and its holds outlive lockctl
 // (rule 9), so lockctl must take them back after a signal.
 type acquisition struct {
-	*request
+	*cmdutil.Call
+	options      *acquireOptions
 	run, session string
 	// isNewRun says that the run holds nothing else.
 	isNewRun bool
@@ -40,7 +42,7 @@ type acquisition struct {
 // acquire is left, and else client.ErrOutcomeUnknown.
 func (q *acquisition) send(ctx context.Context, acquire func(context.Context) ([]api.Name, error)) error {
 	// The call outlasts a signal, because only its response tells whether the request was granted first.
-	call, cancel := withTimeout(context.WithoutCancel(ctx), q.Context, q.Duration("wait"))
+	call, cancel := q.WithTimeout(context.WithoutCancel(ctx), q.options.Wait.Value)
 	defer cancel()
 	if err := q.readEarlierHolds(ctx); err != nil {
 		return err
@@ -48,7 +50,7 @@ func (q *acquisition) send(ctx context.Context, acquire func(context.Context) ([
 	if err := context.Cause(ctx); err != nil {
 		return err
 	}
-	reader, interrupted, stopWatching := supervise.WatchReader(q.Context.Context, errReaderGone, q.awaitedOutput())
+	reader, interrupted, stopWatching := supervise.WatchReader(q.Untimed, errReaderGone, q.awaitedOutput())
 	defer stopWatching()
 	withdrawn := make(chan struct{})
 	stop := context.AfterFunc(interrupted, func() {
@@ -78,10 +80,10 @@ func (q *acquisition) send(ctx context.Context, acquire func(context.Context) ([
 // awaitedOutput returns stdout if a script waits there for its lock, and else nil. A CI runner may signal only the
 // shell. "hold" is for people, and does not depend on its caller.
 func (q *acquisition) awaitedOutput() *os.File {
-	if q.Duration("wait") == 0 || q.Command.Name == "hold" {
+	if q.options.Wait.Value == 0 || q.options.isForPerson {
 		return nil
 	}
-	output, _ := q.App.Writer.(*os.File)
+	output, _ := q.Out.Stdout.(*os.File)
 	return output
 }
 
@@ -90,18 +92,18 @@ func (q *acquisition) readEarlierHolds(ctx context.Context) (err error) {
 	switch {
 	case q.isNewRun:
 		q.heldBefore = new(api.RunState)
-	case q.Duration("wait") > 0:
-		q.heldBefore, err = q.cluster.RunGet(ctx, q.run, client.Most(math.MaxInt))
+	case q.options.Wait.Value > 0:
+		q.heldBefore, err = q.Cluster.RunGet(ctx, q.run, client.Most(math.MaxInt))
 	}
 	return err
 }
 
 // withdrawDuring takes the run's request out of the queue until call is done, or for --timeout.
 func (q *acquisition) withdrawDuring(call context.Context) {
-	ctx, cancel := withTimeout(call, q.Context, 0)
+	ctx, cancel := q.WithTimeout(call, 0)
 	defer cancel()
 	for {
-		if q.Duration("wait") > 0 {
+		if q.options.Wait.Value > 0 {
 			_ = q.withdraw(ctx) // the response to the call shows what has happened
 		}
 		if !chans.Sleep(ctx, withdrawInterval) {
@@ -111,11 +113,11 @@ func (q *acquisition) withdrawDuring(call context.Context) {
 }
 
 func (q *acquisition) withdraw(ctx context.Context) error {
-	state, err := q.cluster.RunGet(ctx, q.run, client.Most(1))
+	state, err := q.Cluster.RunGet(ctx, q.run, client.Most(1))
 	if err != nil {
 		return err
 	}
-	waiting := locks.RequestIn(ctx, q.cluster, state, q.session)
+	waiting := locks.RequestIn(ctx, q.Cluster, state, q.session)
 	if waiting == nil {
 		return nil
 	}
@@ -126,7 +128,7 @@ func (q *acquisition) withdraw(ctx context.Context) error {
 	for _, want := range waiting.Refs {
 		ask.Refs = append(ask.Refs, api.LockGive{Ref: want.Ref})
 	}
-	_, err = q.cluster.LockRelease(ctx, ask)
+	_, err = q.Cluster.LockRelease(ctx, ask)
 	return err
 }
 
@@ -135,7 +137,7 @@ func (q *acquisition) giveBack(ctx context.Context, granted []api.Name) bool {
 	if q.heldBefore == nil {
 		return false
 	}
-	ctx, cancel := withTimeout(context.WithoutCancel(ctx), q.Context, 0)
+	ctx, cancel := q.WithTimeout(context.WithoutCancel(ctx), 0)
 	defer cancel()
 	ask := api.LockRelease{RunID: q.run, Session: q.session, Failed: unfinished}
 	var err error
@@ -149,7 +151,7 @@ func (q *acquisition) giveBack(ctx context.Context, granted []api.Name) bool {
 		}
 	}
 	if len(ask.Refs) > 0 {
-		_, err = q.cluster.LockRelease(ctx, ask)
+		_, err = q.Cluster.LockRelease(ctx, ask)
 	}
 	return err == nil || errors.Is(err, client.ErrNotHeld)
 }
@@ -157,18 +159,20 @@ func (q *acquisition) giveBack(ctx context.Context, granted []api.Name) bool {
 // isEarlierHold reports whether the run has held name since before the acquire. A duplicate gets a hold of its own,
 // after the earlier one has ended (rule 32).
 func (q *acquisition) isEarlierHold(ctx context.Context, name api.Name) bool {
-	i := slices.IndexFunc(q.heldBefore.Holds, func(h api.NamedHold) bool { return h.Key == name.Key && h.Ref == name.Ref })
+	i := slices.IndexFunc(q.heldBefore.Holds, func(h api.NamedHold) bool {
+		return h.Key == name.Key && h.Ref == name.Ref
+	})
 	if i < 0 {
 		return false
 	}
 	kind, text := locks.Split(name)
-	ending, hasEnded := kind.Ending(ctx, q.cluster, text, q.heldBefore.Holds[i].Token)
+	ending, hasEnded := kind.Ending(ctx, q.Cluster, text, q.heldBefore.Holds[i].Token)
 	return !hasEnded || ending.End == api.WasReplaced
 }
 
 // releaseKey withdraws the request for key, or releases it if it has just been granted.
 func (q *acquisition) releaseKey(ctx context.Context, key string) error {
 	ask := api.KeyRelease{Key: key, RunID: q.run, Session: q.session, Failed: unfinished}
-	_, err := q.cluster.KeyRelease(ctx, ask)
+	_, err := q.Cluster.KeyRelease(ctx, ask)
 	return err
 }

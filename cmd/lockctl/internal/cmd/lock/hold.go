@@ -1,10 +1,9 @@
-package main
+package lock
 
 import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"math"
 	"slices"
 
@@ -13,14 +12,24 @@ import (
 	"lockd/api"
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
+	"lockd/cmd/lockctl/internal/cmdutil"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/why"
 )
 
-func (a *app) holdCommand() *cli.Command {
-	return &cli.Command{
-		Name: "hold", Usage: "hold references until you release them, whatever happens to this machine", ArgsUsage: "REF...",
+type holdOptions struct {
+	acquireOptions
+}
+
+// Hold is "lockctl hold".
+func Hold() *cmdutil.Command {
+	o := new(holdOptions)
+	o.Kind, o.Persistent, o.isForPerson = locks.Reference, true, true
+	common := o.Flags()
+	return &cmdutil.Command{
+		Name: "hold", Usage: "hold references until you release them, whatever happens to this machine",
+		ArgsUsage: "REF...",
 		Description: `The hold has no session. It outlives this command, this shell and this machine, and ends
 with "lockctl release", or when somebody else uses "lockctl break". Everybody can see
 who holds and why, so --reason is required. "lockctl release" finds it on this machine; on
@@ -37,30 +46,42 @@ with --run-id "$LOCKD_RUN_ID" makes the job's own lock stay when the job ends.
   lockctl hold lab/pixel --for 6h --extend
   lockctl hold staging --tree --first --wait 1h --reason "load test"
   lockctl release staging`,
-		Flags:        flagsOf(inHold, "reason for extend wait first"),
-		BashComplete: a.complete(completeNames(locks.Reference)),
-		Action:       a.request(1, api.MaxRefs, a.hold),
+		Flags: []cli.Flag{
+			common.Reason,
+			&cli.DurationFlag{Name: "for", DefaultText: "until it is released", Action: o.For.Set,
+				Usage: "let the cluster release it `DURATION` after the grant, such as 2h or 3d"},
+			&cli.BoolFlag{Name: "extend", Destination: &o.Extend,
+				Usage: "set the expiry of your hold with --for, or remove it without --for"},
+			common.Wait, common.First,
+			&cli.StringFlag{Name: "run-id", DefaultText: "a new one", Action: o.RunID.Set,
+				Usage: "hold it as run `ID`, even if that run already holds it"},
+			common.Limit, common.Any, common.Where, common.Select, common.Through, common.Shared, common.Tree,
+		},
+		Complete: cmdutil.CompleteNames(locks.Reference),
+		Least:    1, Most: api.MaxRefs, TakesNames: true, Wait: &o.Wait.Value,
+		Run: o.run,
 	}
 }
 
-func (a *app) hold(ctx context.Context, r *request) error {
-	if reasonOf(r.Context) == "" && !r.Bool("extend") {
-		return exit.Usagef("%s: add --reason TEXT, for others who want the lock", r.Command.HelpName)
+func (o *holdOptions) run(ctx context.Context, c *cmdutil.Call) error {
+	reader := c.Reader(false)
+	if o.Reason == "" && !o.Extend {
+		return exit.Usagef("%s: add --reason TEXT, for others who want the lock", c.Name)
 	}
-	if err := checkAcquireFlags(r.Context, r.args); err != nil {
-		return fmt.Errorf("%s: %w", r.Command.HelpName, err)
+	if err := o.Check(c); err != nil {
+		return err
 	}
-	defer a.hintKinds(ctx, r, locks.Reference)()
-	ask, isNewRun := lockRequest(r.Context, r.args), r.String("run-id") == "" && !r.Bool("extend")
+	defer reader.HintKinds(ctx, locks.Reference, o.Tree)()
+	ask, isNewRun := o.LockRequest(c.Args), o.RunID.Value == "" && !o.Extend
 	var err error
 	var extended map[string]api.Hold
 	if ask.Extend {
-		extended, err = a.findExtended(ctx, r, &ask)
+		extended, err = findExtended(ctx, c, &ask)
 	} else {
 		if isNewRun {
-			ask.RunID = a.newRememberedRun()
+			ask.RunID = newRememberedRun(c)
 		}
-		ask.Refs, err = a.avoidOuterLocks(ctx, r, ask.RunID, locks.Reference)
+		ask.Refs, err = o.avoidOuterLocks(ctx, c, ask.RunID)
 	}
 	if err != nil {
 		return err
@@ -68,35 +89,37 @@ func (a *app) hold(ctx context.Context, r *request) error {
 	ask = ask.Selecting(ask.Where)
 	var got *api.LockAcquired
 	if isNewRun || ask.Extend {
-		got, err = a.acquirePersistent(ctx, r, ask, isNewRun)
+		got, err = o.acquirePersistent(ctx, c, ask, isNewRun)
 	} else {
-		got, err = a.holdAsNamedRun(ctx, r, ask)
+		got, err = o.holdAsNamedRun(ctx, c, ask)
 	}
 	if err != nil {
 		if !errors.Is(err, client.ErrOutcomeUnknown) && isNewRun {
-			a.forgetRun(ask.RunID)
+			forgetRun(c, ask.RunID)
 		}
 		gaveUp := errors.Is(err, client.ErrOccupied) || errors.As(err, new(exit.Interrupted))
-		if gaveUp && r.Bool("tree") && !ask.Extend {
-			a.out.Say("%s", advice.TreeNotLocked(r.args[0], ask.Reason))
+		if gaveUp && o.Tree && !ask.Extend {
+			c.Out.Say("%s", advice.TreeNotLocked(c.Args[0], ask.Reason))
 		}
 		return err
 	}
 	if !ask.Extend && ask.Where == nil {
 		check := advice.NameCheck{Kind: locks.Reference, Purpose: advice.ToStop, OwnRun: ask.RunID}
-		a.warnOfNames(ctx, r, check, r.args...)
-		advice.SayIfMoreBelow(ctx, r.cluster, a.out, got.Locks)
+		reader.WarnOfNames(ctx, check, c.Args...)
+		advice.SayIfMoreBelow(ctx, c.Cluster, c.Out, got.Locks)
 	}
 	for _, l := range got.Locks {
-		advice.SayReplacedHold(a.out, extended[l.Ref], l, ask.Reason)
+		advice.SayReplacedHold(c.Out, extended[l.Ref], l, ask.Reason)
 	}
-	return a.printAcquired(got)
+	return printAcquired(c, got)
 }
 
 // holdAsNamedRun is acquirePersistent for a run that may have some of the holds already. Those of a job belong to
 // its session, so they can only be extended (rule 32).
-func (a *app) holdAsNamedRun(ctx context.Context, r *request, ask api.LockAcquire) (*api.LockAcquired, error) {
-	holds, err := holdsOfRun(ctx, r.cluster, ask.RunID)
+func (o *holdOptions) holdAsNamedRun(
+	ctx context.Context, c *cmdutil.Call, ask api.LockAcquire,
+) (*api.LockAcquired, error) {
+	holds, err := holdsOfRun(ctx, c.Cluster, ask.RunID)
 	if err != nil {
 		return nil, err
 	}
@@ -106,19 +129,19 @@ func (a *app) holdAsNamedRun(ctx context.Context, r *request, ask api.LockAcquir
 	})
 	ofJob := len(ask.Refs) - len(rest.Refs)
 	if ofJob == 0 {
-		got, err := a.acquirePersistent(ctx, r, ask, false)
+		got, err := o.acquirePersistent(ctx, c, ask, false)
 		if err != nil {
 			return nil, err
 		}
-		return a.settleEarlierHold(ctx, r, ask, got)
+		return settleEarlierHold(ctx, c, ask, got)
 	}
 	if missing := cmp.Or(int(ask.Any), len(ask.Refs)) - ofJob; missing > 0 {
 		rest.Any = min(ask.Any, uint32(missing))
-		if _, err := a.acquirePersistent(ctx, r, rest, false); err != nil {
+		if _, err := o.acquirePersistent(ctx, c, rest, false); err != nil {
 			return nil, err
 		}
 	}
-	return a.outlastJob(ctx, r, ask)
+	return outlastJob(ctx, c, ask)
 }
 
 // isHeldByJob reports whether h is in a session, and at least as strong as want with that limit.
@@ -129,15 +152,16 @@ func isHeldByJob(h api.Hold, want api.LockWant, limit uint32) bool {
 }
 
 // acquirePersistent sends the acquire of a "hold", and says for whom it waits.
-func (a *app) acquirePersistent(ctx context.Context, r *request, ask api.LockAcquire, isNewRun bool,
+func (o *holdOptions) acquirePersistent(
+	ctx context.Context, c *cmdutil.Call, ask api.LockAcquire, isNewRun bool,
 ) (*api.LockAcquired, error) {
 	stopNotices := func() {}
 	if ask.Wait > 0 {
-		stopNotices = why.Notify(ctx, a.out.Say, func(ctx context.Context) (text, situation string) {
-			return why.HoldNotice(ctx, r.cluster, ask.RunID)
+		stopNotices = why.Notify(ctx, c.Out.Say, func(ctx context.Context) (text, situation string) {
+			return why.HoldNotice(ctx, c.Cluster, ask.RunID)
 		})
 	}
-	got, err := a.sendAcquire(ctx, r, ask, isNewRun)
+	got, err := o.sendAcquire(ctx, c, ask, isNewRun)
 	stopNotices()
 	if ask.Extend {
 		return got, err
@@ -146,18 +170,17 @@ func (a *app) acquirePersistent(ctx context.Context, r *request, ask api.LockAcq
 }
 
 // findExtended finds the run whose holds --extend is about, and returns its holds. They keep their modes.
-func (a *app) findExtended(ctx context.Context, r *request, ask *api.LockAcquire,
-) (holds map[string]api.Hold, err error) {
+func findExtended(ctx context.Context, c *cmdutil.Call, ask *api.LockAcquire) (holds map[string]api.Hold, err error) {
 	if ask.RunID == "" {
-		if ask.RunID, err = holderAmong(ctx, r.cluster, a.rememberedRuns(), r.args[0]); err != nil {
+		if ask.RunID, err = holderAmong(ctx, c.Cluster, rememberedRuns(c), c.Args[0]); err != nil {
 			return nil, err
 		}
 	}
-	holds, err = holdsOfRun(ctx, r.cluster, ask.RunID)
+	holds, err = holdsOfRun(ctx, c.Cluster, ask.RunID)
 	for i, want := range ask.Refs {
 		h, isHeld := holds[locks.Clean(want.Ref)]
 		if err == nil && !isHeld && ask.Any == 0 {
-			return nil, exit.With(exit.Refused, errors.New(advice.NotExtended(ctx, r.cluster, ask.RunID, want.Ref)))
+			return nil, exit.With(exit.Refused, errors.New(advice.NotExtended(ctx, c.Cluster, ask.RunID, want.Ref)))
 		}
 		if isHeld && ask.Limit == 0 {
 			ask.Refs[i].Mode = h.Mode
@@ -181,39 +204,41 @@ func holdsOfRun(ctx context.Context, cluster *client.Client, run string) (map[st
 
 // settleEarlierHold is for an acquire whose run may have had the holds already. They then have the end that
 // they had, or are still in the session of a job. In that case it has them outlast the job.
-func (a *app) settleEarlierHold(ctx context.Context, r *request, ask api.LockAcquire, got *api.LockAcquired,
+func settleEarlierHold(
+	ctx context.Context, c *cmdutil.Call, ask api.LockAcquire, got *api.LockAcquired,
 ) (*api.LockAcquired, error) {
 	lasts := got.Session == ""
 	if lasts && len(got.Locks) > 1 { // the answer has the session of the first
-		holds, err := holdsOfRun(ctx, r.cluster, ask.RunID)
+		holds, err := holdsOfRun(ctx, c.Cluster, ask.RunID)
 		if err != nil {
 			return nil, err
 		}
 		lasts = !slices.ContainsFunc(got.Locks, func(l api.LockGrant) bool { return holds[l.Ref].Session != "" })
 	}
 	if !lasts && ask.Where != nil {
-		return nil, exit.Usagef("run %s holds %s only until its job ends; to make it stay, name it in place of a selector",
-			ask.RunID, got.Locks[0].Ref)
+		return nil,
+			exit.Usagef("run %s holds %s only until its job ends; to make it stay, name it in place of a selector",
+				ask.RunID, got.Locks[0].Ref)
 	} else if !lasts {
-		return a.outlastJob(ctx, r, ask)
+		return outlastJob(ctx, c, ask)
 	}
 	if got.Reentrant {
-		a.out.Say("run %s already held this", got.RunID)
+		c.Out.Say("run %s already held this", got.RunID)
 	}
 	for _, l := range got.Locks {
 		if l.HoldFor != ask.HoldFor || got.Reentrant && ask.HoldFor != 0 {
-			a.out.Say("warning: %s", advice.UnchangedEnd(l, ask.HoldFor != 0))
+			c.Out.Say("warning: %s", advice.UnchangedEnd(l, ask.HoldFor != 0))
 		}
 	}
 	return got, nil
 }
 
-func (a *app) outlastJob(ctx context.Context, r *request, ask api.LockAcquire) (*api.LockAcquired, error) {
+func outlastJob(ctx context.Context, c *cmdutil.Call, ask api.LockAcquire) (*api.LockAcquired, error) {
 	ask.Extend, ask.Wait, ask.TTL = true, 0, 0
-	got, err := r.cluster.LockAcquire(ctx, ask)
+	got, err := c.Cluster.LockAcquire(ctx, ask)
 	if err != nil {
 		return nil, err
 	}
-	a.out.Say("run %s continues with this lock, and it stays held when the job ends", ask.RunID)
+	c.Out.Say("run %s continues with this lock, and it stays held when the job ends", ask.RunID)
 	return got, nil
 }

@@ -1,4 +1,4 @@
-package main
+package lock
 
 import (
 	"cmp"
@@ -12,59 +12,63 @@ import (
 	"lockd/api"
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
+	"lockd/cmd/lockctl/internal/cmdutil"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
 
 // liftFlags are those with which a release lifts another user's hold.
-func liftFlags() []cli.Flag {
+func (o *releaseOptions) liftFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{
-			Name: "user", Usage: "release the kept or other persistent hold of user `NAME`; requires break permission",
+			Name: "user", Action: o.user.Set,
+			Usage: "release the kept or other persistent hold of user `NAME`; requires break permission",
 		},
-		&cli.StringFlag{Name: "reason", Usage: "with --user, `TEXT` for the history"},
+		cmdutil.ReasonFlag(&o.reason, "with --user, `TEXT` for the history"),
 	}
 }
 
 // lift is "release --user". It finds all holds before it releases one, and prints those that it has released.
-func (a *app) lift(ctx context.Context, r *request, k locks.Kind) (err error) {
-	names := r.args
+func (o *releaseOptions) lift(ctx context.Context, c *cmdutil.Call, k locks.Kind) (err error) {
+	names := c.Args
 	if k == locks.Reference {
 		names = locks.Distinct(names)
 	}
 	holds := make([]api.Hold, len(names))
 	for i, name := range names {
-		if holds[i], err = findLiftable(ctx, r, k, name); err != nil {
+		if holds[i], err = o.findLiftable(ctx, c, k, name); err != nil {
 			return err
 		}
 	}
-	return a.sendLifts(ctx, r, k, names, holds)
+	return o.sendLifts(ctx, c, k, names, holds)
 }
 
 // liftByToken follows a release by run that has ended with refusal. If --token names a persistent hold of that run
 // id, the hold is another user's, and a caller with break permission lifts it. Otherwise the refusal stands.
-func (a *app) liftByToken(ctx context.Context, r *request, k locks.Kind, run string, refusal error) error {
-	if !errors.Is(refusal, client.ErrNotHeld) || !r.IsSet("token") {
+func (o *releaseOptions) liftByToken(
+	ctx context.Context, c *cmdutil.Call, k locks.Kind, run string, refusal error,
+) error {
+	if !errors.Is(refusal, client.ErrNotHeld) || o.token == 0 {
 		return refusal
 	}
-	n, err := k.Get(ctx, r.cluster, r.args[0])
+	n, err := k.Get(ctx, c.Cluster, c.Args[0])
 	if err != nil {
 		return refusal
 	}
-	i := slices.IndexFunc(n.Holders, func(h api.Hold) bool { return h.RunID == run && h.Token == r.Uint64("token") })
+	i := slices.IndexFunc(n.Holders, func(h api.Hold) bool { return h.RunID == run && h.Token == o.token })
 	if i < 0 || locks.IsAtWork(n.Holders[i]) {
 		return refusal
 	}
 	h := k.Named(n.Name, n.Holders[i])
-	why := "only that user can report a --" + outcomeFlag(r.Context)
-	if outcomeFlag(r.Context) == "" { // it asks first, because the node would log a forbidden break as the user's fault
-		permission, err := r.cluster.Can(ctx, "", "break", api.Name{Key: h.Key, Ref: h.Ref})
+	why := "only that user can report a --" + o.outcomeFlag()
+	if o.outcomeFlag() == "" { // it asks first, because the node would log a forbidden break as the user's fault
+		permission, err := c.Cluster.Can(ctx, "", "break", api.Name{Key: h.Key, Ref: h.Ref})
 		if err != nil {
 			return refusal
 		}
 		if permission.Allowed {
-			return a.sendLifts(ctx, r, k, []string{n.Name}, []api.Hold{h.Hold})
+			return o.sendLifts(ctx, c, k, []string{n.Name}, []api.Hold{h.Hold})
 		}
 		why = "you have no break permission for it"
 	}
@@ -73,11 +77,14 @@ func (a *app) liftByToken(ctx context.Context, r *request, k locks.Kind, run str
 	return advice.PartlyReleased(refusal, []string{text}, nil)
 }
 
-func (a *app) sendLifts(ctx context.Context, r *request, k locks.Kind, names []string, holds []api.Hold) (err error) {
+func (o *releaseOptions) sendLifts(
+	ctx context.Context, c *cmdutil.Call, k locks.Kind, names []string, holds []api.Hold,
+) (err error) {
 	done := api.LockReleased{Result: api.Released}
 	t := &render.Table{Columns: []string{"RESULT", "NAME", "RUN"}}
 	for i, h := range holds {
-		if _, err = breakName(ctx, r, k, api.LockBreak{Ref: names[i], Token: h.Token, Lift: true}); err != nil {
+		ask := api.LockBreak{Ref: names[i], Token: h.Token, Lift: true, Reason: o.reason, Client: cmdutil.ThisClient()}
+		if _, err = k.TakeAway(ctx, c.Cluster, ask); err != nil {
 			break
 		}
 		done.Refs = append(done.Refs, names[i])
@@ -88,20 +95,22 @@ func (a *app) sendLifts(ctx context.Context, r *request, k locks.Kind, names []s
 	}
 	if k == locks.Key { // a release has one key
 		got := &api.KeyReleased{Result: done.Result, Key: names[0], RunID: holds[0].RunID, Token: holds[0].Token}
-		return a.out.Print(got, keyReleasedTable(got))
+		return c.Out.Print(got, keyReleasedTable(got))
 	}
-	return errors.Join(a.out.Print(done, t), err)
+	return errors.Join(c.Out.Print(done, t), err)
 }
 
 // findLiftable returns the one persistent hold on name that --user, --run-id and --token describe.
-func findLiftable(ctx context.Context, r *request, k locks.Kind, name string) (api.Hold, error) {
-	n, err := k.Get(ctx, r.cluster, name)
+func (o *releaseOptions) findLiftable(
+	ctx context.Context, c *cmdutil.Call, k locks.Kind, name string,
+) (api.Hold, error) {
+	n, err := k.Get(ctx, c.Cluster, name)
 	if err != nil {
 		return api.Hold{}, err
 	}
-	user := r.String("user")
+	user := o.user.Value
 	ofUser := slices.DeleteFunc(slices.Clone(n.Holders), func(h api.Hold) bool {
-		isNamed := h.RunID == cmp.Or(r.String("run-id"), h.RunID) && h.Token == cmp.Or(r.Uint64("token"), h.Token)
+		isNamed := h.RunID == cmp.Or(o.runID, h.RunID) && h.Token == cmp.Or(o.token, h.Token)
 		return locks.HasEnded(h) || !isNamed || cmp.Or(h.User, api.UserNobody) != user
 	})
 	persistent := slices.DeleteFunc(slices.Clone(ofUser), locks.IsAtWork)
@@ -120,4 +129,15 @@ func findLiftable(ctx context.Context, r *request, k locks.Kind, name string) (a
 	}
 	return api.Hold{}, exit.With(exit.Refused,
 		fmt.Errorf("%s: %s was not released: %s", api.CodeNotHeld, render.Name(n.Name), why))
+}
+
+// checkLiftFlags refuses a flag that has an effect only with --user, or only without.
+func (o *releaseOptions) checkLiftFlags(c *cmdutil.Call) error {
+	switch {
+	case o.reason != "" && !o.user.IsSet && o.token == 0:
+		return c.NoEffect("reason", "only a release of another user's hold (--user) records a reason")
+	case o.session != "" && o.user.IsSet:
+		return c.NoEffect("session", "--user releases only holds without a session")
+	}
+	return nil
 }

@@ -1,4 +1,4 @@
-package main
+package lock
 
 import (
 	"crypto/rand"
@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"lockd/cmd/lockctl/internal/cmdutil"
 	"lockd/cmd/lockctl/internal/render"
 )
 
@@ -16,9 +17,9 @@ import (
 // home directory has a file for each run, by which "lockctl release" finds it again.
 
 // newRememberedRun returns the id of a new run, which "lockctl release" will find.
-func (a *app) newRememberedRun() string {
+func newRememberedRun(c *cmdutil.Call) string {
 	run := newRun()
-	folder, err := a.runsFolder()
+	folder, err := runsFolder(c)
 	if err == nil {
 		err = os.MkdirAll(folder, 0o700)
 	}
@@ -26,7 +27,7 @@ func (a *app) newRememberedRun() string {
 		err = os.WriteFile(filepath.Join(folder, run), nil, 0o600)
 	}
 	if err != nil {
-		a.out.Say("this hold is not remembered: %v. To release the lock, you will need --run-id %s",
+		c.Out.Say("this hold is not remembered: %v. To release the lock, you will need --run-id %s",
 			err, render.Pasteable(run))
 	}
 	return run
@@ -34,8 +35,8 @@ func (a *app) newRememberedRun() string {
 
 // runsFolder has an empty file for each run of "lockctl hold". It follows the XDG Base
 // Directory Specification.
-func (a *app) runsFolder() (string, error) {
-	state := a.env.Get("XDG_STATE_HOME")
+func runsFolder(c *cmdutil.Call) (string, error) {
+	state := c.Env.Get("XDG_STATE_HOME")
 	if state == "" {
 		home, err := os.UserHomeDir()
 		if err != nil {
@@ -46,8 +47,8 @@ func (a *app) runsFolder() (string, error) {
 	return filepath.Join(state, "lockctl", "runs"), nil
 }
 
-func (a *app) rememberedRuns() (runs []string) {
-	folder, err := a.runsFolder()
+func rememberedRuns(c *cmdutil.Call) (runs []string) {
+	folder, err := runsFolder(c)
 	if err != nil {
 		return nil
 	}
@@ -59,8 +60,8 @@ func (a *app) rememberedRuns() (runs []string) {
 }
 
 // forgetRun is about a run that holds nothing any more. A file that stays does no harm.
-func (a *app) forgetRun(run string) {
-	if folder, err := a.runsFolder(); err == nil {
+func forgetRun(c *cmdutil.Call, run string) {
+	if folder, err := runsFolder(c); err == nil {
 		_ = os.Remove(filepath.Join(folder, run))
 	}
 }

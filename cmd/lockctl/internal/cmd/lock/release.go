@@ -1,4 +1,4 @@
-package main
+package lock
 
 import (
 	"context"
@@ -9,11 +9,14 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/cmdutil"
 	"lockd/cmd/lockctl/internal/locks"
 )
 
-func (a *app) releaseCommand() *cli.Command {
-	return &cli.Command{
+// Release is "lockctl release".
+func Release() *cmdutil.Command {
+	o := new(releaseOptions)
+	return &cmdutil.Command{
 		Name: "release", Usage: "release what \"lockctl hold\" holds", ArgsUsage: "REF...",
 		Description: `It releases what you have taken with "lockctl hold" on this machine, what a job of your
 user has kept, or what the run --run-id holds. If a reference cannot be released, the exit
@@ -26,35 +29,40 @@ count as a loss, and the next holder is not told of a failure.
   lockctl release prod
   lockctl release lab/pixel --user ci --reason "new cable"`,
 		Flags: append([]cli.Flag{
-			&cli.StringFlag{Name: "run-id", DefaultText: "yours on this machine", Usage: "`ID` of the run that holds it"},
-		}, liftFlags()...),
-		BashComplete: a.complete(completeNames(locks.Reference)),
-		Action:       a.releasing(1, api.MaxRefs, a.release),
+			&cli.StringFlag{Name: "run-id", Destination: &o.runID,
+				DefaultText: "yours on this machine", Usage: "`ID` of the run that holds it"},
+		}, o.liftFlags()...),
+		Complete: cmdutil.CompleteNames(locks.Reference),
+		Least:    1, Most: api.MaxRefs, TakesNames: true, ClientName: releasingName,
+		Run: o.release,
 	}
 }
 
-func (a *app) release(ctx context.Context, r *request) error {
-	if r.IsSet("user") {
-		return a.lift(ctx, r, locks.Reference)
+func (o *releaseOptions) release(ctx context.Context, c *cmdutil.Call) error {
+	if err := o.checkLiftFlags(c); err != nil {
+		return err
+	}
+	if o.user.IsSet {
+		return o.lift(ctx, c, locks.Reference)
 	}
 	runs := make(map[string][]api.LockGive)
-	own := a.rememberedRuns()
-	for _, ref := range r.args {
-		run := r.String("run-id")
+	own := rememberedRuns(c)
+	for _, ref := range c.Args {
+		run := o.runID
 		if run == "" {
 			var err error
-			if run, err = holderAmong(ctx, r.cluster, own, ref); err != nil {
+			if run, err = holderAmong(ctx, c.Cluster, own, ref); err != nil {
 				return err
 			}
 		}
 		runs[run] = append(runs[run], api.LockGive{Ref: ref})
 	}
-	return a.releaseLocks(ctx, r, runs, a.releaseAsPerson)
+	return releaseLocks(ctx, c, runs, releaseAsPerson)
 }
 
 // releaseAsPerson reports no success, and forgets a run of "hold" that holds nothing more.
-func (a *app) releaseAsPerson(ctx context.Context, r *request, ask api.LockRelease) (*api.LockReleased, error) {
-	holds, _ := holdsOfRun(ctx, r.cluster, ask.RunID) // the release reports an outage
+func releaseAsPerson(ctx context.Context, c *cmdutil.Call, ask api.LockRelease) (*api.LockReleased, error) {
+	holds, _ := holdsOfRun(ctx, c.Cluster, ask.RunID) // the release reports an outage
 	ask.Refs = slices.Clone(ask.Refs)
 	hasJob, hasKept := false, false
 	for i, give := range ask.Refs {
@@ -65,18 +73,18 @@ func (a *app) releaseAsPerson(ctx context.Context, r *request, ask api.LockRelea
 		}
 	}
 	ask.Unfinished = hasJob && !hasKept // the person cancels the job. A kept hold would be kept again
-	got, err := r.cluster.LockRelease(ctx, ask)
+	got, err := c.Cluster.LockRelease(ctx, ask)
 	if err == nil && hasJob {
-		a.sayNoOutcome("run " + ask.RunID)
+		sayNoOutcome(c, "run "+ask.RunID)
 	}
 	if err == nil {
-		a.sayKept(ctx, r, ask.RunID, got.Refs, got.Kept)
+		sayKept(ctx, c, ask.RunID, got.Refs, got.Kept)
 	}
-	if err != nil || !slices.Contains(a.rememberedRuns(), ask.RunID) {
+	if err != nil || !slices.Contains(rememberedRuns(c), ask.RunID) {
 		return got, err
 	}
-	if state, err := r.cluster.RunGet(ctx, ask.RunID); err == nil && len(state.Holds) == 0 {
-		a.forgetRun(ask.RunID)
+	if state, err := c.Cluster.RunGet(ctx, ask.RunID); err == nil && len(state.Holds) == 0 {
+		forgetRun(c, ask.RunID)
 	}
 	return got, nil
 }
