@@ -5,6 +5,7 @@ import (
 
 	"lockd/cmd/lockctl/internal/cmd/job"
 	"lockd/cmd/lockctl/internal/cmd/lock"
+	"lockd/cmd/lockctl/internal/cmd/resource"
 	"lockd/cmd/lockctl/internal/cmdutil"
 	"lockd/cmd/lockctl/internal/locks"
 )
@@ -16,8 +17,7 @@ func (a *app) sections(root *cli.App) []cmdutil.Section {
 		{Title: "Take locks", Commands: []*cmdutil.Command{
 			job.Run(), job.SSH(), job.Fence(), lock.Hold(), lock.Release(),
 			group("resource", "devices that jobs select by their labels, and jobs that must run",
-				a.former(a.resourceSet()), a.former(a.resourceRemove()), a.former(a.resourceList()),
-				a.former(a.resourceApply())),
+				resource.Set(), resource.Remove(), resource.List(), resource.Apply()),
 		}},
 		{Title: "Stop work", Commands: []*cmdutil.Command{
 			a.former(a.freezeCommand()), a.former(a.unfreezeCommand()), a.former(a.freezesCommand()),

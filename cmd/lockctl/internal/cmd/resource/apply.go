@@ -1,4 +1,4 @@
-package main
+package resource
 
 import (
 	"context"
@@ -10,14 +10,25 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"lockd/api"
+	"lockd/cmd/lockctl/internal/cmdutil"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/inventory"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/internal/textfile"
 )
 
-func (a *app) resourceApply() *cli.Command {
-	return &cli.Command{
+type applyOptions struct {
+	below   cmdutil.Optional[string]
+	columns cmdutil.Optional[[]string]
+	prune   bool
+	dryRun  bool
+	literal bool
+}
+
+// Apply is "lockctl resource apply".
+func Apply() *cmdutil.Command {
+	o := new(applyOptions)
+	return &cmdutil.Command{
 		Name: "apply", Usage: "make the resources match a YAML or CSV file", ArgsUsage: "FILE",
 		Description: `A CSV file has a column ref or name, and one for each label. A YAML file lists such entries, or
 maps each reference to its labels. The extension tells the format. Each resource gets exactly
@@ -30,59 +41,61 @@ change. If it is interrupted, run it again.
   lockctl resource apply lab.csv --below lab --prune --dry-run
   lockctl resource apply export.csv --below lab --columns name=Hostname,os`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "below", Usage: "put the names of the file below `REF`"},
-			&cli.StringSliceFlag{Name: "columns",
+			&cli.StringFlag{Name: "below", Action: o.below.Set, Usage: "put the names of the file below `REF`"},
+			&cli.StringSliceFlag{Name: "columns", Action: o.columns.Set,
 				Usage: "read only the columns in `LIST`: HEADING, LABEL=HEADING, or name=HEADING for the names"},
-			&cli.BoolFlag{Name: "prune",
+			&cli.BoolFlag{Name: "prune", Destination: &o.prune,
 				Usage: "remove the other resources of the file's groups, or those below --below"},
-			&cli.BoolFlag{Name: "dry-run", Usage: "only show what would change"},
+			&cli.BoolFlag{Name: "dry-run", Destination: &o.dryRun, Usage: "only show what would change"},
+			cmdutil.LiteralFlag(&o.literal),
 		},
-		Action: a.request(1, 1, a.applyResources),
+		Least: 1, Most: 1,
+		Run: o.run,
 	}
 }
 
-func (a *app) applyResources(_ context.Context, r *request) error {
+func (o *applyOptions) run(_ context.Context, c *cmdutil.Call) error {
 	below := ""
-	if r.IsSet("below") {
-		below = locks.Clean(r.String("below"))
+	if o.below.IsSet {
+		below = locks.Clean(o.below.Value)
 	}
-	wanted, err := a.readInventory(r, below)
+	wanted, err := o.readInventory(c, below)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := withTimeout(r.Context.Context, r.Context, 0) // a pipe may have taken long
+	ctx, cancel := c.WithTimeout(c.Untimed, 0) // a pipe may have taken long
 	defer cancel()
-	stored, err := storedResources(ctx, r, below)
+	stored, err := storedResources(ctx, c, below)
 	if err != nil {
 		return err
 	}
 	for _, ref := range slices.Sorted(maps.Keys(wanted)) {
-		if err := checkExpectLabel(r, ref, stored[ref].Labels, wanted[ref]); err != nil {
+		if err := checkExpectLabel(ref, stored[ref].Labels, wanted[ref]); err != nil && !o.literal {
 			return err
 		}
 	}
 	others := unlistedResources(stored, wanted, below)
-	if r.Bool("prune") {
+	if o.prune {
 		for _, ref := range others {
 			wanted[ref] = nil
 		}
 	} else if len(others) > 0 {
-		a.out.Say("resources that are not in the file, and stay without --prune: %d", len(others))
+		c.Out.Say("resources that are not in the file, and stay without --prune: %d", len(others))
 	}
-	if err := a.changeResources(r, stored, wanted); err != nil {
+	if err := changeResources(c, stored, wanted, o.dryRun); err != nil {
 		return err
 	}
-	a.sayIfNested(r, stored, wanted)
+	sayIfNested(c, stored, wanted)
 	return nil
 }
 
-func (a *app) readInventory(r *request, below string) (wanted map[string]api.Labels, err error) {
-	options := inventory.Options{File: r.args[0], Below: below}
+func (o *applyOptions) readInventory(c *cmdutil.Call, below string) (wanted map[string]api.Labels, err error) {
+	options := inventory.Options{File: c.Args[0], Below: below}
 	if options.File == "-" {
 		options.File = "/dev/stdin"
 	}
-	if r.IsSet("columns") {
-		if options.Columns, err = inventory.ParseColumns(r.StringSlice("columns")...); err != nil {
+	if o.columns.IsSet {
+		if options.Columns, err = inventory.ParseColumns(o.columns.Value...); err != nil {
 			return nil, exit.Usagef("--columns: %v", err)
 		}
 	}
@@ -95,16 +108,16 @@ func (a *app) readInventory(r *request, below string) (wanted map[string]api.Lab
 	}
 	wanted, warnings, err := inventory.Parse(text, options)
 	for _, w := range warnings {
-		a.out.Say("warning: %s: line %d: %s", r.args[0], w.Line, w.Text)
+		c.Out.Say("warning: %s: line %d: %s", c.Args[0], w.Line, w.Text)
 	}
 	if err != nil {
-		return nil, exit.Usagef("%s: %v\nNothing was changed.", r.args[0], err)
+		return nil, exit.Usagef("%s: %v\nNothing was changed.", c.Args[0], err)
 	}
 	omits := func(w inventory.Warning) bool { return w.MayOmitResource }
-	if i := slices.IndexFunc(warnings, omits); i >= 0 && r.Bool("prune") {
+	if i := slices.IndexFunc(warnings, omits); i >= 0 && o.prune {
 		return nil, exit.Usagef("%s: --prune would remove any resource in the skipped line %d. Correct or delete that "+
 			"line. In YAML, keep only templates outside `resources:`.\nNothing was changed.",
-			r.args[0], warnings[i].Line)
+			c.Args[0], warnings[i].Line)
 	}
 	return wanted, nil
 }

@@ -1,4 +1,4 @@
-package main
+package resource
 
 import (
 	"cmp"
@@ -10,6 +10,7 @@ import (
 
 	"lockd/api"
 	"lockd/cmd/lockctl/internal/advice"
+	"lockd/cmd/lockctl/internal/cmdutil"
 	"lockd/cmd/lockctl/internal/render"
 )
 
@@ -36,8 +37,8 @@ func (c resourceChange) kind() string {
 }
 
 // storedResources returns the resources at and below a reference.
-func storedResources(ctx context.Context, r *request, ref string) (map[string]api.Resource, error) {
-	list, err := resourcesAt(ctx, r, ref)
+func storedResources(ctx context.Context, c *cmdutil.Call, ref string) (map[string]api.Resource, error) {
+	list, err := c.Cluster.ResourceList(ctx, ref, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -49,7 +50,9 @@ func storedResources(ctx context.Context, r *request, ref string) (map[string]ap
 }
 
 // changeResources gives resources their wanted labels, or for nil removes them.
-func (a *app) changeResources(r *request, stored map[string]api.Resource, wanted map[string]api.Labels) error {
+func changeResources(
+	c *cmdutil.Call, stored map[string]api.Resource, wanted map[string]api.Labels, isDryRun bool,
+) error {
 	var changes []resourceChange
 	for _, ref := range slices.Sorted(maps.Keys(wanted)) {
 		change := resourceChange{Ref: ref, Before: stored[ref].Labels, After: wanted[ref]}
@@ -57,23 +60,27 @@ func (a *app) changeResources(r *request, stored map[string]api.Resource, wanted
 		case "":
 			continue
 		case "remove":
-			advice.SayWhatRemovalLoses(a.out, stored[ref])
+			advice.SayWhatRemovalLoses(c.Out, stored[ref])
 		}
 		changes = append(changes, change)
 	}
-	if r.Bool("dry-run") {
-		return a.printChanges(r, changes, nil)
+	if isDryRun {
+		err := printChanges(c, changes, nil)
+		if len(changes) > 0 {
+			c.Out.Say("nothing was changed, because of --dry-run")
+		}
+		return err
 	}
 	for i, change := range changes {
-		if err := sendChange(r, change); err != nil {
-			return a.printChanges(r, changes[:i], err)
+		if err := sendChange(c, change); err != nil {
+			return printChanges(c, changes[:i], err)
 		}
 	}
-	return a.printChanges(r, changes, nil)
+	return printChanges(c, changes, nil)
 }
 
 // sayIfNested says if a resource that wanted adds to stored is above or below another one.
-func (a *app) sayIfNested(r *request, stored map[string]api.Resource, wanted map[string]api.Labels) {
+func sayIfNested(c *cmdutil.Call, stored map[string]api.Resource, wanted map[string]api.Labels) {
 	isNew := func(ref string) bool { return wanted[ref] != nil && stored[ref].Ref == "" }
 	exists, tops := make(map[string]bool), make(map[string]bool)
 	for ref := range wanted {
@@ -89,9 +96,9 @@ func (a *app) sayIfNested(r *request, stored map[string]api.Resource, wanted map
 	if len(tops) == 1 {
 		tree = slices.Collect(maps.Keys(tops))[0]
 	}
-	ctx, cancel := withTimeout(r.Context.Context, r.Context, 0)
+	ctx, cancel := c.WithTimeout(c.Untimed, 0)
 	defer cancel()
-	around, _ := storedResources(ctx, r, tree) // a failure only costs a part of the note
+	around, _ := storedResources(ctx, c, tree) // a failure only costs a part of the note
 	for _, known := range []map[string]api.Resource{stored, around} {
 		for ref := range known {
 			exists[ref] = true
@@ -100,25 +107,25 @@ func (a *app) sayIfNested(r *request, stored map[string]api.Resource, wanted map
 	for ref, labels := range wanted {
 		exists[ref] = labels != nil
 	}
-	advice.SayIfNested(a.out, exists, isNew)
+	advice.SayIfNested(c.Out, exists, isNew)
 }
 
-func sendChange(r *request, change resourceChange) (err error) {
-	ctx, cancel := withTimeout(r.Context.Context, r.Context, 0)
+func sendChange(c *cmdutil.Call, change resourceChange) (err error) {
+	ctx, cancel := c.WithTimeout(c.Untimed, 0)
 	defer cancel()
 	if change.After == nil {
-		_, err = r.cluster.ResourceRemove(ctx, change.Ref)
+		_, err = c.Cluster.ResourceRemove(ctx, change.Ref)
 	} else {
-		_, err = r.cluster.ResourceSet(ctx, change.Ref, change.After)
+		_, err = c.Cluster.ResourceSet(ctx, change.Ref, change.After)
 	}
 	return err
 }
 
 // printChanges prints what was done before failure, which may be nil, and returns failure.
-func (a *app) printChanges(r *request, done []resourceChange, failure error) error {
-	if len(done) == 0 && a.out.Format != render.FormatJSON {
+func printChanges(c *cmdutil.Call, done []resourceChange, failure error) error {
+	if len(done) == 0 && c.Out.Format != render.FormatJSON {
 		if failure == nil {
-			a.out.Say("nothing to change")
+			c.Out.Say("nothing to change")
 		}
 		return failure
 	}
@@ -130,9 +137,6 @@ func (a *app) printChanges(r *request, done []resourceChange, failure error) err
 		}
 		t.Add(c.kind(), c.Ref, render.Labels(c.After), render.Labels(c.Before), expect)
 	}
-	err := a.out.Print(append([]resourceChange{}, done...), t)
-	if len(done) > 0 && r.Bool("dry-run") {
-		a.out.Say("nothing was changed, because of --dry-run")
-	}
+	err := c.Out.Print(append([]resourceChange{}, done...), t)
 	return errors.Join(err, failure)
 }
