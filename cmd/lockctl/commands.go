@@ -6,6 +6,7 @@ import (
 	"lockd/cmd/lockctl/internal/cmd/job"
 	"lockd/cmd/lockctl/internal/cmd/lock"
 	"lockd/cmd/lockctl/internal/cmd/resource"
+	"lockd/cmd/lockctl/internal/cmd/stop"
 	"lockd/cmd/lockctl/internal/cmdutil"
 	"lockd/cmd/lockctl/internal/locks"
 )
@@ -20,8 +21,7 @@ func (a *app) sections(root *cli.App) []cmdutil.Section {
 				resource.Set(), resource.Remove(), resource.List(), resource.Apply()),
 		}},
 		{Title: "Stop work", Commands: []*cmdutil.Command{
-			a.former(a.freezeCommand()), a.former(a.unfreezeCommand()), a.former(a.freezesCommand()),
-			a.former(a.breakCommand()), a.former(a.promoteCommand()),
+			stop.Freeze(), stop.Unfreeze(), stop.Freezes(), stop.Break(), stop.Promote(),
 		}},
 		{Title: "Look at locks", Commands: []*cmdutil.Command{
 			a.former(a.whyCommand()), a.former(a.listCommand()), a.former(a.topCommand()), a.former(a.uiCommand()),

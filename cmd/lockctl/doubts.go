@@ -59,27 +59,6 @@ func (a *app) sayIfKeyHasHistory(ctx context.Context, r *request, ref string) {
 	}
 }
 
-// checkFrozenName warns if f seems to have the wrong name. The function that it returns lists the work below f, but
-// gives no all-clear after that warning.
-func (a *app) checkFrozenName(ctx context.Context, r *request, f api.Freeze) (sayWork func(*api.Work)) {
-	check := advice.NameCheck{Cluster: r.cluster, Kind: locks.Reference, Purpose: advice.ToStop, MustBeKnown: true}
-	isDoubted := a.warnOfNames(ctx, r, check, f.Ref)
-	return func(work *api.Work) {
-		if isDoubted && work.RunningCount+work.PersistentCount == 0 {
-			a.out.Say("jobs on other names keep running and starting. If the name is wrong, remove this freeze: %s",
-				advice.UnfreezeCommand(f))
-			return
-		}
-		a.out.Say("%s", advice.StillRunning(work)+advice.StillHeld(work))
-		if work.RunningCount > 0 {
-			return
-		}
-		if other := check.LookAlike(ctx, f.Ref); other != "" {
-			a.out.Say("this freeze does not stop the jobs in %s, which is a different name", render.Name(other))
-		}
-	}
-}
-
 // sayShortHistoryOmits says what the last endings of a name leave out.
 func (a *app) sayShortHistoryOmits(ctx context.Context, r *request, got *api.History) {
 	if len(got.Endings) == 0 {
