@@ -3,6 +3,7 @@ package main
 import (
 	"github.com/urfave/cli/v2"
 
+	"lockd/cmd/lockctl/internal/cmd/inspect"
 	"lockd/cmd/lockctl/internal/cmd/job"
 	"lockd/cmd/lockctl/internal/cmd/lock"
 	"lockd/cmd/lockctl/internal/cmd/resource"
@@ -24,9 +25,8 @@ func (a *app) sections(root *cli.App) []cmdutil.Section {
 			stop.Freeze(), stop.Unfreeze(), stop.Freezes(), stop.Break(), stop.Promote(),
 		}},
 		{Title: "Look at locks", Commands: []*cmdutil.Command{
-			a.former(a.whyCommand()), a.former(a.listCommand()), a.former(a.topCommand()), a.former(a.uiCommand()),
-			a.former(a.watchCommand()), a.former(a.historyCommand()),
-			a.former(a.lossesCommand()),
+			inspect.Why(), inspect.List(), inspect.Top(), inspect.UI(), inspect.Watch(), inspect.History(),
+			inspect.Losses(),
 		}},
 		{Title: "Single steps for scripts", Commands: []*cmdutil.Command{
 			group("key", "concurrency keys",

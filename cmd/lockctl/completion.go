@@ -108,35 +108,11 @@ func completeWords[W ~string](words ...W) candidates {
 	}
 }
 
-// completeNames completes keys or references.
-func completeNames(k locks.Kind) candidates {
-	return func(ctx context.Context, c *completion) {
-		names, _, _, _ := k.List(ctx, c.cluster, client.Page{Prefix: c.current, Limit: maxCandidates})
-		for _, n := range names {
-			about := "waited for"
-			if len(n.Holders) > 0 {
-				about = strings.TrimSuffix(heldBy(n.Holders[0])+": "+n.Holders[0].Reason, ": ")
-			}
-			c.offer(n.Name, about)
-		}
-	}
-}
-
 func heldBy(h api.Hold) string {
 	if locks.HasEnded(h) {
 		return render.BlockedInBrief(h)
 	}
 	return "held by " + h.RunID
-}
-
-// completeKind completes keys after --key, and references without it.
-func completeKind(ctx context.Context, c *completion) {
-	completeNames(kindOf(c.Context))(ctx, c)
-}
-
-func completeBothKinds(ctx context.Context, c *completion) {
-	completeNames(locks.Key)(ctx, c)
-	completeNames(locks.Reference)(ctx, c)
 }
 
 // completeRuns completes runs that hold or wait for something.

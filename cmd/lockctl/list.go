@@ -3,33 +3,11 @@ package main
 import (
 	"context"
 
-	"github.com/urfave/cli/v2"
-
 	"lockd/api"
 	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
-
-func (a *app) listCommand() *cli.Command {
-	return &cli.Command{
-		Name: "list", Usage: "list all keys and references that are held or waited for", ArgsUsage: "[PREFIX]",
-		Description: `One line for each name. With --holders there is one for each hold, with --waiters one for
-each waiting request. Names without any are left out.
-
-  lockctl list
-  lockctl list prod/ --holders
-  lockctl list --waiters -o plain | cut -f4 | sort | uniq -c`,
-		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "holders", Usage: "show one line for each hold"},
-			&cli.BoolFlag{Name: "waiters", Usage: "show one line for each waiting request"},
-			&cli.IntFlag{Name: "max", Value: 1000, Usage: "show at most `N` keys and N references"},
-			staleFlag(),
-		},
-		BashComplete: a.complete(completeBothKinds),
-		Action:       a.request(0, 1, a.list),
-	}
-}
 
 // listing is the JSON form of "list".
 type listing struct {

@@ -1,16 +1,13 @@
 package main
 
 import (
-	"context"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"lockd/client"
-	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/locks"
-	"lockd/cmd/lockctl/internal/render"
 )
 
 // withArguments returns the action of a command that takes from least to most arguments. Unlike request, it
@@ -36,10 +33,6 @@ func kindOf(c *cli.Context) locks.Kind {
 	return locks.Reference
 }
 
-func staleFlag() cli.Flag {
-	return &cli.BoolFlag{Name: "stale", Usage: "ask one node only: works without a quorum, but the answer may be old"}
-}
-
 func readOptions(c *cli.Context) []client.ReadOption {
 	if c.Bool("stale") {
 		return []client.ReadOption{client.Stale(nil)}
@@ -53,17 +46,4 @@ func pageOf(r *request) (client.Page, error) {
 		return page, exit.Usagef("%s: --max %d: choose at least 1", r.Command.HelpName, page.Limit)
 	}
 	return page, nil
-}
-
-func (a *app) sayMore(next string) {
-	if next != "" {
-		a.out.Say("there are more: add --after %s", render.Pasteable(next))
-	}
-}
-
-// hintKinds is advice.StartKindHints for a command whose arguments are names of kind k.
-func (a *app) hintKinds(ctx context.Context, r *request, k locks.Kind) (wait func()) {
-	return advice.StartKindHints(ctx, r.cluster, advice.Subject{
-		Kind: k, Names: r.args, Tree: r.Bool("tree"), Timeout: r.Duration("timeout"), Options: readOptions(r.Context),
-	}, a.out.Say)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"lockd/api"
+	"lockd/cmd/lockctl/internal/cmd/inspect"
 	"lockd/cmd/lockctl/internal/health"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
@@ -89,7 +90,7 @@ func TestTheFormsOfOutputStayAsTheyAre(t *testing.T) {
 	zone := time.Local
 	time.Local = time.UTC
 	t.Cleanup(func() { time.Local = zone })
-	all := &listing{Keys: []*api.KeyState{{Key: "k", HoldersAndWaiters: api.HoldersAndWaiters{Holders: []api.Hold{}, Waiters: []api.Wait{}}, Limit: 3}}, Locks: []*api.LockState{exampleRef()}}
+	all := &inspect.Listing{Keys: []*api.KeyState{{Key: "k", HoldersAndWaiters: api.HoldersAndWaiters{Holders: []api.Hold{}, Waiters: []api.Wait{}}, Limit: 3}}, Locks: []*api.LockState{exampleRef()}}
 	names := []*locks.Entry{locks.OfKey(all.Keys[0]), locks.OfLock(all.Locks[0])}
 	e := exampleExplanation()
 	for name, answer := range map[string]struct {
@@ -98,10 +99,10 @@ func TestTheFormsOfOutputStayAsTheyAre(t *testing.T) {
 	}{
 		"get":     {exampleRef(), render.NameTable(locks.OfLock(exampleRef()))},
 		"why":     {e, render.NameTable(e.Entry)},
-		"list":    {all, namesTable(names)},
+		"list":    {all, render.NamesTable(names)},
 		"holders": {all, render.WithKinds(render.HoldsTable(names...), names)},
 		"status":  {exampleStatus(), health.StatusTable(exampleStatus())},
-		"history": {exampleHistory(), historyTable(exampleHistory())},
+		"history": {exampleHistory(), render.HistoryTable(exampleHistory())},
 	} {
 		for _, form := range render.Formats {
 			if name == "why" && form == render.FormatTable {

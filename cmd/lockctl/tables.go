@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -84,34 +83,6 @@ func membersTable(got *api.MemberList) *render.Table {
 			replaceable = "yes"
 		}
 		t.Add(m.Name, m.State, m.Address, m.ID, replaceable)
-	}
-	return t
-}
-
-func historyTable(got *api.History) *render.Table {
-	t := &render.Table{Columns: []string{
-		"ENDED", "END", "RUN", "TOKEN", "HELD", "CLIENT", "BY", "REASON", "USER", "FAILURE",
-	}}
-	for _, e := range got.Endings {
-		breaker, reason := "", e.Reason
-		if e.By != nil {
-			breaker, reason = render.By(e.By.User, render.OptionalClient(e.By.Client, "")), cmp.Or(e.By.Reason, reason)
-		}
-		t.Add(e.EndedAt.Local().Format(time.DateTime), e.End, render.Run(e.RunID), e.Token, render.Span(e.HeldMS),
-			render.OptionalClient(e.Client, ""), breaker, reason, e.User, e.Failure)
-	}
-	t.AddBuildNumbers(func(i int) uint64 { return got.Endings[i].BuildNumber })
-	return t
-}
-
-func breaksTable(got *api.BreakList) *render.Table {
-	t := &render.Table{Columns: []string{
-		"BROKEN", "KIND", "NAME", "BREAKER", "FROM", "RUN", "TOKEN", "HELD", "REASON", "USER",
-	}}
-	for _, b := range got.Breaks {
-		k, name := locks.Split(b.Name)
-		t.Add(b.EndedAt.Local().Format(time.DateTime), k, name, cmp.Or(b.By.User, api.UserNobody), b.By.Address,
-			b.RunID, b.Token, render.Span(b.HeldMS), b.By.Reason, b.User)
 	}
 	return t
 }

@@ -1,4 +1,4 @@
-package main
+package inspect
 
 import (
 	"context"
@@ -8,12 +8,20 @@ import (
 
 	"lockd/api"
 	"lockd/cmd/lockctl/internal/advice"
+	"lockd/cmd/lockctl/internal/cmdutil"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
 
-func (a *app) lossesCommand() *cli.Command {
-	return &cli.Command{
+type lossesOptions struct {
+	cmdutil.Paging
+	search string
+}
+
+// Losses is "lockctl losses".
+func Losses() *cmdutil.Command {
+	o := new(lossesOptions)
+	return &cmdutil.Command{
 		Name: "losses", Usage: "list the holds that have recently expired or were broken", ArgsUsage: "[PREFIX]",
 		Description: `The newest comes first. CLIENT and REASON are those of the holder; BY and WHY say who broke the
 hold, and why. The cluster remembers the last 4096 expiries and the last 4096 breaks.
@@ -22,34 +30,37 @@ hold, and why. The cluster remembers the last 4096 expiries and the last 4096 br
   lockctl losses prod/
   lockctl losses --search build7`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "search",
+			&cli.StringFlag{Name: "search", Destination: &o.search,
 				Usage: "show only those with `TEXT` in the name, run, user, program, host or a reason, in any case"},
-			&cli.IntFlag{Name: "max", Value: api.DefaultListed, Usage: "show at most `N`"},
-			&cli.StringFlag{Name: "after", Usage: "continue from `POSITION`, which lockctl prints if there are more"},
-			staleFlag(),
+			&cli.IntFlag{Name: "max", Destination: &o.Max, Value: api.DefaultListed, Usage: "show at most `N`"},
+			&cli.StringFlag{Name: "after", Destination: &o.After,
+				Usage: "continue from `POSITION`, which lockctl prints if there are more"},
+			cmdutil.StaleFlag(&o.Stale),
 		},
-		BashComplete: a.complete(completeNames(locks.Reference)),
-		Action:       a.request(0, 1, a.losses),
+		Complete: cmdutil.CompleteNames(locks.Reference),
+		Most:     1, TakesNames: true,
+		Run: o.run,
 	}
 }
 
-func (a *app) losses(ctx context.Context, r *request) error {
-	page, err := pageOf(r)
+func (o *lossesOptions) run(ctx context.Context, c *cmdutil.Call) error {
+	reader := c.Reader(o.Stale)
+	page, err := o.Page(c)
 	if err != nil {
 		return err
 	}
-	if err := advice.CheckPrefix(page.Prefix); err != nil && !r.Bool("literal") {
+	if err := advice.CheckPrefix(page.Prefix); err != nil && !c.Literal {
 		return err
 	}
-	got, err := r.cluster.LossList(ctx, r.String("search"), page, readOptions(r.Context)...)
+	got, err := c.Cluster.LossList(ctx, o.search, page, reader.Options...)
 	if err != nil {
 		return err
 	}
 	if len(got.Losses) == 0 {
-		a.checkPrefix(ctx, r)
+		reader.CheckPrefix(ctx)
 	}
-	a.sayMore(got.Next)
-	return a.out.Print(got, lossesTable(got))
+	c.SayMore(got.Next)
+	return c.Out.Print(got, lossesTable(got))
 }
 
 func lossesTable(got *api.LossList) *render.Table {
