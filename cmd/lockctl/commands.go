@@ -6,6 +6,7 @@ import (
 	"lockd/cmd/lockctl/internal/cmd/inspect"
 	"lockd/cmd/lockctl/internal/cmd/job"
 	"lockd/cmd/lockctl/internal/cmd/lock"
+	"lockd/cmd/lockctl/internal/cmd/operate"
 	"lockd/cmd/lockctl/internal/cmd/resource"
 	"lockd/cmd/lockctl/internal/cmd/stop"
 	"lockd/cmd/lockctl/internal/cmdutil"
@@ -39,15 +40,14 @@ func (a *app) sections(root *cli.App) []cmdutil.Section {
 			group("runs", "what a run holds and waits for", lock.RunsShow(), lock.RunsRelease()),
 		}},
 		{Title: "Operate the cluster", Commands: []*cmdutil.Command{
-			a.former(a.statusCommand()), a.former(a.checkCommand()),
-			group("leader", "the cluster's leader", a.former(a.leaderShow()), a.former(a.leaderTransfer())),
+			operate.Status(), operate.Check(),
+			group("leader", "the cluster's leader", operate.LeaderShow(), operate.LeaderTransfer()),
 			group("member", "who belongs to the cluster",
-				a.former(a.memberList()), a.former(a.memberInvite()), a.former(a.memberRemove()),
-				a.former(a.memberReplace())),
-			group("snapshot", "backups", a.former(a.snapshotSave()), a.former(a.snapshotInspect())),
-			a.former(a.thawCommand()),
-			group("upgrade", "new behaviour after an upgrade", a.former(a.upgradeFinish())),
-			a.former(a.profileCommand()),
+				operate.MemberList(), operate.MemberInvite(), operate.MemberRemove(), operate.MemberReplace()),
+			group("snapshot", "backups", operate.SnapshotSave(), operate.SnapshotInspect()),
+			operate.Thaw(),
+			group("upgrade", "new behaviour after an upgrade", operate.UpgradeFinish()),
+			operate.Profile(),
 		}},
 		{Title: "Users and access", Commands: []*cmdutil.Command{
 			a.former(a.authorityCommand()),

@@ -13,7 +13,6 @@ import (
 	"lockd/api"
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/cmdline"
-	"lockd/cmd/lockctl/internal/health"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
@@ -148,15 +147,5 @@ func completeTokens(ctx context.Context, c *completion) {
 	}
 	for _, h := range n.Holders {
 		c.offer(fmt.Sprint(h.Token), heldBy(h))
-	}
-}
-
-func completeNodes(ctx context.Context, c *completion) {
-	got, err := c.cluster.Status(ctx)
-	if err != nil {
-		return
-	}
-	for _, m := range got.Members {
-		c.offer(m.ID, health.RoleText(m))
 	}
 }

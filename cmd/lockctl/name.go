@@ -1,12 +1,9 @@
 package main
 
 import (
-	"strings"
-
 	"github.com/urfave/cli/v2"
 
 	"lockd/client"
-	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/locks"
 )
 
@@ -38,12 +35,4 @@ func readOptions(c *cli.Context) []client.ReadOption {
 		return []client.ReadOption{client.Stale(nil)}
 	}
 	return nil
-}
-
-func pageOf(r *request) (client.Page, error) {
-	page := client.Page{Prefix: strings.Join(r.args, ""), After: r.String("after"), Limit: r.Int("max")}
-	if page.Limit < 1 {
-		return page, exit.Usagef("%s: --max %d: choose at least 1", r.Command.HelpName, page.Limit)
-	}
-	return page, nil
 }

@@ -1,12 +1,10 @@
 package main
 
 import (
-	"slices"
 	"strings"
 	"time"
 
 	"lockd/api"
-	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
 
@@ -24,65 +22,12 @@ func show[T any](a *app, table func(T) *render.Table) func(T, error) error {
 	}
 }
 
-// namesTable has one row for each name.
-func namesTable(names []*locks.Entry) *render.Table {
-	t := &render.Table{Columns: []string{
-		"KIND", "NAME", "HOLDERS", "WAITING", "RUN", "FOR", "CLIENT", "REASON", "USER", "LIMIT", "ENDS", "HEARD",
-	}}
-	for _, n := range names {
-		if len(n.Holders) == 0 {
-			t.Add(n.Kind, n.Name, 0, n.WaiterCount, "", "", "", "", "", "", "", "")
-			continue
-		}
-		t.Add(nameCells(n, n.Holders[0], n.HolderCount)...)
-		// A blocked slot is no holder for people, and must not hide a job that is running.
-		held := slices.DeleteFunc(slices.Clone(n.Holders), locks.HasEnded)
-		if blocked := len(n.Holders) - len(held); blocked > 0 {
-			shown := n.Holders[0]
-			if len(held) > 0 {
-				shown = held[0]
-			}
-			for i, cell := range nameCells(n, shown, n.HolderCount-blocked) {
-				t.Reword(t.Columns[i], cell)
-			}
-			t.RewordIfBlocked(shown)
-		}
-	}
-	return t
-}
-
-// nameCells returns the row of namesTable for a name with count holders, one of which is h.
-func nameCells(n *locks.Entry, h api.Hold, count int) []any {
-	return []any{
-		n.Kind, n.Name, count, n.WaiterCount, render.Run(h.RunID), render.Span(h.HeldMS), render.Client(h.Client),
-		h.Reason, h.User, render.Limit(n.Limit), render.Time(h.EndsAt), render.OptionalSpan(h.LastHeardMS),
-	}
-}
-
 func sessionsTable(got *api.SessionList) *render.Table {
 	t := &render.Table{Columns: []string{
 		"SESSION", "TTL", "LEASE", "OPENED", "HOLDS", "WAITS", "LOST", "CLIENT", "USER",
 	}}
 	for _, s := range got.Sessions {
 		t.Add(s.ID, render.Span(s.TTLMS), render.OptionalSpan(s.ExpiresInMS), s.OpenedAt.Local().Format(time.DateTime), s.Holds, s.Requests, s.Lost, render.Client(s.Client), s.User)
-	}
-	return t
-}
-
-func leaderTable(got *api.Leader) *render.Table {
-	t := &render.Table{Columns: []string{"LEADER", "TERM", "CLIENTS"}}
-	t.Add(got.ID, got.Term, got.ClientURL)
-	return t
-}
-
-func membersTable(got *api.MemberList) *render.Table {
-	t := &render.Table{Columns: []string{"NAME", "STATE", "PEERS", "ID", "REPLACEABLE"}}
-	for _, m := range got.Members {
-		replaceable := ""
-		if m.Replaceable {
-			replaceable = "yes"
-		}
-		t.Add(m.Name, m.State, m.Address, m.ID, replaceable)
 	}
 	return t
 }

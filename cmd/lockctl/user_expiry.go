@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -79,19 +78,5 @@ func (a *app) sayFormerExpiry(at time.Time) {
 		a.out.Say("the former token works for a week, until %s. %s", render.Time(at), revoke)
 	case at.After(time.Now()):
 		a.out.Say("the former token works until it expires at %s. %s", render.Time(at), revoke)
-	}
-}
-
-// sayFormerTokens names the users whose former tokens are going to expire. It says nothing if it cannot tell.
-func (a *app) sayFormerTokens(ctx context.Context, r *request) {
-	list, err := r.cluster.UserList(ctx)
-	if err != nil {
-		return
-	}
-	hasNone := func(u api.User) bool { return !u.FormerToken || u.Former.ExpiresAt.IsZero() }
-	users := slices.DeleteFunc(list.Users, hasNone)
-	if len(users) > 0 {
-		a.out.Say("the former tokens of these users expire within a week, so give their clients the newest file: %s",
-			render.JoinFunc(users, ", ", func(u api.User) string { return u.Name }))
 	}
 }
