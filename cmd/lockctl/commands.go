@@ -9,12 +9,13 @@ import (
 	"lockd/cmd/lockctl/internal/cmd/operate"
 	"lockd/cmd/lockctl/internal/cmd/resource"
 	"lockd/cmd/lockctl/internal/cmd/stop"
+	"lockd/cmd/lockctl/internal/cmd/user"
 	"lockd/cmd/lockctl/internal/cmdutil"
 	"lockd/cmd/lockctl/internal/locks"
 )
 
 // sections has all commands, in the order of the help.
-func (a *app) sections(root *cli.App) []cmdutil.Section {
+func sections(root *cli.App) []cmdutil.Section {
 	group := cmdutil.Group
 	return []cmdutil.Section{
 		{Title: "Take locks", Commands: []*cmdutil.Command{
@@ -50,13 +51,12 @@ func (a *app) sections(root *cli.App) []cmdutil.Section {
 			operate.Profile(),
 		}},
 		{Title: "Users and access", Commands: []*cmdutil.Command{
-			a.former(a.authorityCommand()),
+			user.CA(),
 			group("user", "who may do what",
-				a.former(a.userAdd()), a.former(a.userList()), a.former(a.userShow()), a.former(a.userSet()),
-				a.former(a.userRefresh()), a.former(a.userRotate()), a.former(a.userRemove())),
-			a.former(a.canCommand()),
-			group("access", "whether the cluster needs tokens", a.former(a.accessShow()), a.former(a.accessClose())),
-			group("audit", "the record of all changes", a.former(a.auditVerify())),
+				user.Add(), user.List(), user.Show(), user.Set(), user.Refresh(), user.Rotate(), user.Remove()),
+			user.Can(),
+			group("access", "whether the cluster needs tokens", user.AccessShow(), user.AccessClose()),
+			group("audit", "the record of all changes", user.AuditVerify()),
 		}},
 		{Title: "Your shell", Commands: []*cmdutil.Command{completionCommand(), manCommand(root)}},
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"flag"
 	"io"
 	"maps"
@@ -16,6 +17,7 @@ import (
 
 	"lockd/cmd/lockctl/internal/cmd/job"
 	"lockd/cmd/lockctl/internal/cmdline"
+	"lockd/cmd/lockctl/internal/cmdutil"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/test/testenv"
 )
@@ -50,13 +52,13 @@ func parse(t *testing.T, words []string) (command string, args []string, err err
 	a := testApp(io.Discard)
 	root := a.root()
 	for _, c := range cmdline.DocumentedCommands(root)[1:] {
-		c.Action = func(c *cli.Context) (err error) {
+		c.Action = func(c *cli.Context) error {
 			command = c.Command.HelpName
-			args = append(c.Args().Slice(), a.line.AfterDashes...)
-			return err
+			args = slices.Concat(c.Args().Slice(), a.Line.AfterDashes)
+			return nil
 		}
 	}
-	err = a.line.Run(t.Context(), root, words)
+	err = a.Line.Run(t.Context(), root, words)
 	return command, args, err
 }
 
@@ -131,7 +133,7 @@ func TestTheCommandReferenceIsWhatHelpSays(t *testing.T) {
 	const heading = "Flags:"
 	uses := make(map[string]int)
 	for _, c := range all {
-		if a.line.Groups(c) != nil {
+		if a.Line.Groups(c) != nil {
 			continue
 		}
 		_, flags, _ := strings.Cut(markdown(c, heading), heading+"\n\n")
@@ -150,7 +152,7 @@ func TestTheCommandReferenceIsWhatHelpSays(t *testing.T) {
 	for i, c := range all {
 		summary := strings.ToUpper(c.Usage[:1]) + c.Usage[1:] + "."
 		page += "\n## " + cmdline.PageName(c) + "\n\n" + summary + "\n"
-		if groups := a.line.Groups(c); groups != nil {
+		if groups := a.Line.Groups(c); groups != nil {
 			page += "\n" + groupedMarkdown(c, groups)
 			continue
 		}
@@ -226,7 +228,7 @@ func TestCompletion(t *testing.T) {
 		"key get -- --":          "",
 	} {
 		var out strings.Builder
-		a := newApp(nil, &out, &out, []string{"LOCKD_ADDR=http://127.0.0.1:1"})
+		a := testApp(&out, "LOCKD_ADDR=http://127.0.0.1:1")
 		args := slices.Concat([]string{"lockctl"}, strings.Split(line, " "), []string{cmdline.CompletionFlag})
 		if code := a.run(t.Context(), args); code != 0 {
 			t.Errorf("%q: exit code %d", line, code)
@@ -242,8 +244,18 @@ func TestCompletion(t *testing.T) {
 	}
 }
 
+// An app is one execution of lockctl.
+type app struct{ *cmdutil.Host }
+
 // testApp returns an app that writes everything to w.
-func testApp(w io.Writer) *app { return newApp(nil, w, w, nil) }
+func testApp(w io.Writer, env ...string) app { return app{cmdutil.NewHost(nil, w, w, env)} }
+
+func (a app) root() *cli.App { return newRoot(a.Host) }
+
+func (a app) run(ctx context.Context, args []string) int {
+	code, _ := execute(ctx, a.Host, args)
+	return code
+}
 
 func TestTheHelpListsEachCommandOnceBelowAHeading(t *testing.T) {
 	for _, args := range [][]string{{"lockctl", "--help"}, {"lockctl"}} {

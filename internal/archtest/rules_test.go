@@ -163,10 +163,25 @@ var layers = map[string]layer{
 		outside: []string{"github.com/coder/websocket", "golang.org/x/text/unicode/norm", xsys},
 		never:   []string{"log"},
 	},
-	"cmd/lockctl": {
-		inside: []string{"internal/buildinfo", "api", "client", "internal/auditlog",
-			atomicfile, backup, duration, joblease, patience, socket, textfile},
-		outside: []string{cli, "github.com/mattn/go-runewidth", "golang.org/x/term", xsys},
+	"cmd/lockctl": {inside: []string{"internal/buildinfo"}, outside: []string{cli}, never: []string{"log"}},
+
+	ctl + "cmd/job":      family(ctl+"request", ctl+"run", ctl+"ssh", ctl+"fence", ctl+"supervise", joblease),
+	ctl + "cmd/lock":     family(ctl+"request", ctl+"why", ctl+"supervise", joblease),
+	ctl + "cmd/stop":     family(),
+	ctl + "cmd/inspect":  family(ctl + "why"),
+	ctl + "cmd/resource": family(ctl+"inventory", ctl+"why", duration, textfile),
+	ctl + "cmd/operate":  family(atomicfile, backup),
+	ctl + "cmd/user":     family(ctl+"credentials", ctl+"lazyregexp", "internal/auditlog", textfile),
+
+	ctl + "request": {
+		inside:  []string{"api", "client", ctl + "cmdutil", ctl + "advice", ctl + "render", ctl + "locks", ctl + "exit"},
+		outside: []string{cli},
+		never:   []string{"log"},
+	},
+	ctl + "cmdutil": {
+		inside: []string{"api", "client", ctl + "cmdline", ctl + "credentials", ctl + "run", ctl + "health",
+			ctl + "advice", ctl + "lockenv", ctl + "render", ctl + "locks", ctl + "exit", patience, socket},
+		outside: []string{cli},
 		never:   []string{"log"},
 	},
 	ctl + "cmdline": {
@@ -261,6 +276,16 @@ var layers = map[string]layer{
 	},
 	"cmd/lockd/internal/memory":    {inside: []string{"cluster"}, never: []string{"net", "log/slog"}},
 	"cmd/lockd/internal/logwriter": {inside: []string{lasterror}, never: []string{"net", "log/slog"}},
+}
+
+// family is the layer of a package of lockctl's commands. No family may be among more.
+func family(more ...string) layer {
+	return layer{
+		inside: append(more, "api", "client", ctl+"cmdutil", ctl+"cmdline", ctl+"health", ctl+"advice", ctl+"lockenv",
+			ctl+"render", ctl+"locks", ctl+"exit"),
+		outside: []string{cli, "github.com/mattn/go-runewidth", "golang.org/x/term", xsys},
+		never:   []string{"log"},
+	}
 }
 
 // deterministic lists the packages that must give the same result on every replica.

@@ -45,8 +45,6 @@ type Command struct {
 	JudgesCredentials bool
 
 	Run Work
-	// Former is a command that still reads its flags from the parser. It replaces all other fields.
-	Former *cli.Command
 	// Subcommands make the command a group, which does nothing itself.
 	Subcommands []*Command
 }

@@ -66,10 +66,6 @@ func (h *Host) Finish(ctx context.Context, err error) int {
 // build translates declarations for package cli.
 func (h *Host) build(declared ...*Command) (built []*cli.Command) {
 	for _, d := range declared {
-		if d.Former != nil {
-			built = append(built, d.Former)
-			continue
-		}
 		call := &Call{Host: h, command: d}
 		command := &cli.Command{
 			Name: d.Name, Usage: d.Usage, ArgsUsage: d.ArgsUsage, Description: d.Description, Hidden: d.Hidden,

@@ -1,46 +1,49 @@
-package main
+package user
 
 import (
 	"context"
 	"math"
 	"strings"
 
-	"github.com/urfave/cli/v2"
-
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
+	"lockd/cmd/lockctl/internal/cmdutil"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
 
-func (a *app) userRemove() *cli.Command {
-	return &cli.Command{
+// Remove is "lockctl user remove".
+func Remove() *cmdutil.Command {
+	return &cmdutil.Command{
 		Name: "remove", Usage: "remove a user", ArgsUsage: "NAME",
 		Description: `The user's tokens are revoked at once, so the sessions expire. Persistent holds and freezes stay:
 lockctl lists them, with the commands that lift them. A user who is added again under this name
 is a new one.
 
   sudo lockctl user remove ci`,
-		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
-			if err := a.printChange(r.cluster.UserRemove(ctx, r.args[0])); err != nil {
-				return err
-			}
-			// The removal comes first, because it may be urgent and a large table takes long to read.
-			switch left, err := a.leftBy(ctx, r, r.args[0]); {
-			case err != nil:
-				a.out.Say("warning: cannot tell what %s leaves behind: %v. "+
-					"See `lockctl list --holders` and `lockctl freezes`", r.args[0], err)
-			case left != "":
-				a.out.Say("%s leaves these in effect. Each command lifts one:%s", r.args[0], left)
-			}
-			return nil
-		}),
+		Least: 1, Most: 1,
+		Run: removeUser,
 	}
 }
 
+func removeUser(ctx context.Context, c *cmdutil.Call) error {
+	if err := c.PrintChange(c.Cluster.UserRemove(ctx, c.Args[0])); err != nil {
+		return err
+	}
+	// The removal comes first, because it may be urgent and a large table takes long to read.
+	switch left, err := leftBy(ctx, c, c.Args[0]); {
+	case err != nil:
+		c.Out.Say("warning: cannot tell what %s leaves behind: %v. "+
+			"See `lockctl list --holders` and `lockctl freezes`", c.Args[0], err)
+	case left != "":
+		c.Out.Say("%s leaves these in effect. Each command lifts one:%s", c.Args[0], left)
+	}
+	return nil
+}
+
 // leftBy returns a render.Suggestion for each freeze of a user, and for each hold that outlasts the user's sessions.
-func (a *app) leftBy(ctx context.Context, r *request, user string) (text string, err error) {
-	freezes, err := r.cluster.FreezeList(ctx, "")
+func leftBy(ctx context.Context, c *cmdutil.Call, user string) (text string, err error) {
+	freezes, err := c.Cluster.FreezeList(ctx, "")
 	if err != nil {
 		return "", err
 	}
@@ -52,12 +55,12 @@ func (a *app) leftBy(ctx context.Context, r *request, user string) (text string,
 		}
 	}
 	for _, kind := range []locks.Kind{locks.Key, locks.Reference} {
-		names, _, _, err := kind.List(ctx, r.cluster, client.Page{Limit: math.MaxInt})
+		names, _, _, err := kind.List(ctx, c.Cluster, client.Page{Limit: math.MaxInt})
 		if err != nil {
 			return "", err
 		}
 		for _, n := range names {
-			if err := a.readRest(ctx, r, []*locks.Entry{n}); err != nil {
+			if err := c.Reader(false).ReadRest(ctx, []*locks.Entry{n}); err != nil {
 				return "", err
 			}
 			lines = append(lines, holdsLeftBy(n, user)...)
