@@ -585,7 +585,7 @@ paths:
       summary: List resources with their labels and states, and their waiting requests
       parameters:
         - {name: ref, in: query, description: Only this resource and those below it, schema: {type: string}}
-        - {name: where, in: query, description: 'A condition such as `os=android`, `rack!=3` or `ports~=usb`. It may be repeated', schema: {type: string, pattern: '='}}
+        - {name: where, in: query, style: form, explode: true, description: 'Conditions such as `os=android`, `rack!=3` or `ports~=usb`, which must all match. Repeat the parameter for each', schema: {type: array, items: {type: string, pattern: '='}}}
         - {name: state, in: query, description: It does not change the counts, schema: {$ref: '#/components/schemas/Use'}}
         - {name: search, in: query, description: 'Only resources with this text in the name or a label, in upper or lower case', schema: {type: string, maxLength: 512}}
         - $ref: '#/components/parameters/After'
@@ -2051,7 +2051,7 @@ components:
     Limit: {name: limit, in: query, description: 'The size of the page. A page ends early when it has about 128 KiB, so continue until there is no `next`', schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
     Consistency: {name: consistency, in: query, description: '`stale` answers at once from the state of the node that you ask. The header Lockd-Staleness-Ms says how old it may be', schema: {type: string, enum: [linearizable, stale], default: linearizable}}
     EventPrefix: {name: prefix, in: query, description: Only events about names that begin with this text, schema: {type: string, maxLength: 512}}
-    Kind: {name: kind, in: query, description: 'Only events of these kinds. Separate them by commas, or repeat the parameter', schema: {type: string}}
+    Kind: {name: kind, in: query, style: form, explode: true, description: 'Only events of these kinds. Repeat the parameter, or separate them by commas', schema: {type: array, items: {type: string}}}
     LastEventId: {name: Last-Event-ID, in: header, description: The id of the last event that you have seen. Leave it out to start now, schema: {type: string, pattern: '^[0-9]+-[0-9]+$'}}
   # x-go-type gives all problems one type in Go.
   responses:

@@ -107,7 +107,7 @@ func (d *apiDescription) values(input apiParameter, known samples) []any {
 		return []any{true}
 	case s.Type == "integer":
 		return []any{1}
-	case s.Type == "array":
+	case s.Type == "array" && input.In == "body": // a query gets one item at a time
 		return []any{append([]any{}, known[input.Name]...)}
 	case known[input.Name] != nil:
 		return known[input.Name]

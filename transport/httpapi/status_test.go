@@ -234,3 +234,24 @@ func TestTheServedDescriptionHasEveryRouteAndNoOther(t *testing.T) {
 		}
 	})
 }
+
+// A generated client can repeat a parameter only if it is described as an array.
+func TestExactlyTheQueryParametersThatMayRepeatAreArrays(t *testing.T) {
+	d := readDescription(t)
+	withNode(t, func(t *testing.T, h *harness) {
+		for _, route := range h.server.Routes() {
+			method, path, _ := strings.Cut(strings.ReplaceAll(route, "...", ""), " ")
+			for _, p := range d.inputs(t, method, path) {
+				if p.In != "query" {
+					continue
+				}
+				// The value is invalid, so that no stream of events begins.
+				got := h.call(t.Context(), method, fmt.Sprintf("%s?%s=%%00&%[2]s=%%00", path, p.Name), "").is(400)
+				mayRepeat := !bytes.Contains(got.body, []byte("appears twice"))
+				if schema := follow(p.Schema, p.Schema.Ref, d.Components.Schemas); mayRepeat != (schema.Type == "array") {
+					t.Errorf("%s: %s has the type %v, and sending it twice gives %s", route, p.Name, schema.Type, got.body)
+				}
+			}
+		}
+	})
+}

@@ -27,6 +27,7 @@ released prod/db
 the waiter has token 2
 acquired the key jobs in slot 0
 closing released 1
+two conditions match lab/b
 the leader is n1
 `
 

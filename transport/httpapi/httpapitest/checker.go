@@ -137,8 +137,11 @@ func (c *Checker) checkValues(name string, v value, values []string) error {
 	}
 	for _, text := range values {
 		var parsed any = text
-		if slices.Contains(c.schemas[v.Schema].Types.ToStrings(), "integer") {
+		switch types := c.schemas[v.Schema].Types.ToStrings(); {
+		case slices.Contains(types, "integer"):
 			parsed = json.Number(text)
+		case slices.Contains(types, "array"): // each item repeats the parameter
+			parsed = []any{text}
 		}
 		if err := c.schemas[v.Schema].Validate(parsed); err != nil {
 			return fmt.Errorf("%s: %w", name, err)

@@ -8,6 +8,7 @@ using Lockd;
 var client = new Client(new HttpClient()) { BaseUrl = args[0] };
 await UseReference("prod/db");
 await UseKey("jobs");
+await ListResources();
 Console.WriteLine($"the leader is {(await client.StatusAsync()).Leader.Id}");
 
 async Task UseReference(string name)
@@ -46,6 +47,20 @@ async Task UseKey(string key)
     var held = await client.AcquireKeyAsync(acquire);
     Console.WriteLine($"{held.Result} the key {held.Key} in slot {held.Slot}");
     Console.WriteLine($"closing released {(await client.CloseSessionAsync(session)).Released}");
+}
+
+// Each condition alone matches two of the resources.
+async Task ListResources()
+{
+    foreach (var (name, os, rack) in new[] { ("lab/a", "android", "3"), ("lab/b", "android", "4"), ("lab/c", "ios", "4") })
+    {
+        await client.SetResourceAsync(new ResourceSet { Ref = name, Labels = new Labels { ["os"] = os, ["rack"] = rack } });
+    }
+    var list = await client.ListResourcesAsync(null, ["os=android", "rack!=3"], null, null, null, null, null);
+    foreach (var resource in list.Resources)
+    {
+        Console.WriteLine($"two conditions match {resource.Ref}");
+    }
 }
 
 // NSwag returns only the response with status 200, and throws the others.

@@ -22,6 +22,7 @@ func main() {
 	ctx := context.Background()
 	useReference(ctx, client)
 	useKey(ctx, client)
+	listResources(ctx, client)
 	fmt.Println("the leader is", must(client.StatusWithResponse(ctx)).JSON200.Leader.Id)
 }
 
@@ -57,6 +58,21 @@ func useKey(ctx context.Context, client *ClientWithResponses) {
 	held := must(client.AcquireKeyWithResponse(ctx, acquire)).JSON200
 	fmt.Println(held.Result, "the key", held.Key, "in slot", held.Slot)
 	fmt.Println("closing released", must(client.CloseSessionWithResponse(ctx, session)).JSON200.Released)
+}
+
+// Each condition alone matches two of the resources.
+func listResources(ctx context.Context, client *ClientWithResponses) {
+	for ref, labels := range map[string]Labels{
+		"lab/a": {"os": "android", "rack": "3"},
+		"lab/b": {"os": "android", "rack": "4"},
+		"lab/c": {"os": "ios", "rack": "4"},
+	} {
+		must(client.SetResourceWithResponse(ctx, ResourceSet{Ref: ref, Labels: &labels}))
+	}
+	query := &ListResourcesParams{Where: &[]string{"os=android", "rack!=3"}}
+	for _, resource := range must(client.ListResourcesWithResponse(ctx, query)).JSON200.Resources {
+		fmt.Println("two conditions match", resource.Ref)
+	}
 }
 
 // must also logs the status, which explains a later nil pointer.

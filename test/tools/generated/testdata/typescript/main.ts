@@ -52,9 +52,20 @@ async function useKey(): Promise<void> {
   console.log(`closing released ${closed.released}`);
 }
 
+// Each condition alone matches two of the resources.
+async function listResources(): Promise<void> {
+  for (const [ref, os, rack] of [["lab/a", "android", "3"], ["lab/b", "android", "4"], ["lab/c", "ios", "4"]]) {
+    await must(client.POST("/v1/resources/set", { body: { ref, labels: { os, rack } } }));
+  }
+  const query = { where: ["os=android", "rack!=3"] };
+  const { resources } = await must(client.GET("/v1/resources", { params: { query } }));
+  for (const { ref } of resources) console.log(`two conditions match ${ref}`);
+}
+
 // A request of a stream needs no method, and takes any body.
 export const streamed: Schemas["StreamRequest"] = { id: 1, path: "/v1/sessions", body: { ttl: "1m" } };
 
 await useReference();
 await useKey();
+await listResources();
 console.log(`the leader is ${(await must(client.GET("/v1/status"))).leader?.id}`);
