@@ -76,6 +76,13 @@ func testFencing(t *testing.T, page string) {
 			runSteps(t, real.Start(t, binaries, 1), slices.Concat(startWeb1(t), test(t, recipe)))
 		})
 	}
+	migration := readSection(t, page, "A migration")
+	untested -= len(migration)
+	t.Run("A migration", func(t *testing.T) {
+		t.Parallel()
+		runSteps(t, real.Start(t, binaries, 1), slices.Concat(startPostgreSQL(t), shellSteps(sqlTerms),
+			readSection(t, page, "PostgreSQL"), migration, shellCheck("stored", "43"), cancelledMigrations))
+	})
 	if untested != 0 {
 		t.Errorf("%d blocks of the page are in no tested section", untested)
 	}
