@@ -23,8 +23,9 @@
 //     next holder waits for the guard's release. [Config.LockDelay] can keep the lock blocked
 //     for longer.
 //
-// Therefore pass [Guard.Token] with each write, and let the storage refuse a token that is
-// lower than one it has seen.
+// Therefore let the storage refuse a token that is lower than one it has seen. Store
+// [Guard.Token] there before your first read, and pass it with each write. Otherwise an earlier
+// holder can still change what you have read.
 //
 // [Client.Campaign] elects a leader with a lock, and [Client.Observe] follows who leads.
 //

@@ -205,7 +205,7 @@ func Example_leaderElection() {
 	lead := func(ctx context.Context, guard *client.Guard) error {
 		fmt.Println("leading")
 		terminate()
-		<-ctx.Done() // a real leader works until then, and passes guard.Token() with each write
+		<-ctx.Done() // a real leader works until then, and stores guard.Token() before its first read
 		return nil
 	}
 	err = c.Campaign(ctx, "elections/scheduler", lead, client.Reason("worker-1"))
@@ -264,11 +264,24 @@ type storage struct {
 	value        string
 }
 
+var errStale = errors.New("refused: there is a later holder")
+
+// read stores the token too, so that an earlier holder cannot change the value afterwards.
+func (s *storage) read(token uint64) (string, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if token < s.highestToken {
+		return "", errStale
+	}
+	s.highestToken = token
+	return s.value, nil
+}
+
 func (s *storage) write(token uint64, value string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if token < s.highestToken {
-		return errors.New("refused: a later holder has written")
+		return errStale
 	}
 	s.highestToken, s.value = token, value
 	return nil
@@ -281,7 +294,7 @@ func ExampleGuard_Token() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	var s storage
+	s := storage{value: "first"}
 	paused, err := c.Lock(ctx, "accounts")
 	if err != nil {
 		log.Fatal(err)
@@ -295,11 +308,15 @@ func ExampleGuard_Token() {
 		log.Fatal(err)
 	}
 	defer next.Release(ctx)
-	fmt.Println("next holder:", s.write(next.Token(), "new"))
-	fmt.Println("paused holder:", s.write(oldToken, "old"))
+	value, err := s.read(next.Token())
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println("paused holder:", s.write(oldToken, "late"))
+	fmt.Println("next holder:", s.write(next.Token(), value+", second"))
 	fmt.Println("stored:", s.value)
 	// Output:
+	// paused holder: refused: there is a later holder
 	// next holder: <nil>
-	// paused holder: refused: a later holder has written
-	// stored: new
+	// stored: first, second
 }

@@ -151,8 +151,9 @@ func (g *guardState) names() string {
 func (g *Guard) Run() string { return g.state.run }
 
 // Token returns the fencing token. Each grant has a larger token than all earlier ones in
-// the cluster. Pass it to the resource that the lock protects; the resource must refuse a
-// token that is lower than one it has seen. For several names, Token returns the highest.
+// the cluster. Store it in the resource that the lock protects before your first read, and pass
+// it with each write. The resource must refuse a token that is lower than one it has seen. For
+// several names, Token returns the highest.
 func (g *Guard) Token() uint64 {
 	var highest uint64
 	for _, token := range g.Tokens() {

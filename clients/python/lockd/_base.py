@@ -171,7 +171,10 @@ class _BaseLock:
 
     @property
     def token(self) -> int:
-        """The fencing token, to be sent with each write; the highest, for several names. It raises like `check`."""
+        """The fencing token; the highest, for several names. It raises like `check`.
+
+        Store it with your data before your first read, and send it with each write.
+        """
         self.check()
         return max(self._claim.tokens.values())
 

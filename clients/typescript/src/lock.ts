@@ -56,7 +56,10 @@ export class Lock {
     return this.#hold.signal;
   }
 
-  /** The fencing token, to be sent with each write; the highest, for several names. It throws like check. */
+  /**
+   * The fencing token; the highest, for several names. It throws like check. Store it with your data before your
+   * first read, and send it with each write.
+   */
   get token(): number {
     this.check();
     return Math.max(...this.tokens.values());

@@ -41,7 +41,8 @@ public final class HeldLock implements AutoCloseable {
     }
 
     /**
-     * {@return the fencing token, to be sent with each write} For several names, it is the highest.
+     * {@return the fencing token} Store it with your data before your first read, and send it with each write.
+     * For several names, it is the highest.
      *
      * @throws LockLostException if the lock is lost or released
      */
