@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -348,4 +349,31 @@ func TestTheManualHasTheSelfLockingLineOfTheHelp(t *testing.T) {
 			t.Errorf("%s lacks %q: %v", page, line, err)
 		}
 	}
+}
+
+func TestEveryFlagReachesItsOption(t *testing.T) {
+	root := testApp(io.Discard).root()
+	var check func(commands []*cli.Command)
+	check = func(commands []*cli.Command) {
+		for _, c := range commands {
+			check(c.Subcommands)
+			for _, flag := range c.Flags {
+				f, name := reflect.ValueOf(flag), flag.Names()[0]
+				for f.Kind() != reflect.Struct || f.Type().Field(0).Anonymous { // it may be wrapped for the help
+					if f.Kind() == reflect.Struct {
+						f = f.Field(0)
+					} else {
+						f = f.Elem()
+					}
+				}
+				has := func(field string) bool { return f.FieldByName(field).IsValid() && !f.FieldByName(field).IsZero() }
+				isGlobal := slices.ContainsFunc(root.Flags, func(o cli.Flag) bool { return o.Names()[0] == name })
+				isGeneric := f.Type() == reflect.TypeFor[cli.GenericFlag]() // its Value is the option
+				if !isGlobal && !isGeneric && !has("Destination") && (!has("Action") || has("Value")) {
+					t.Errorf("%s: --%s or its default is bound to nothing", c.HelpName, name)
+				}
+			}
+		}
+	}
+	check(root.Commands)
 }

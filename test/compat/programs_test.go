@@ -131,7 +131,7 @@ func serverSettings(t *testing.T, binaries real.Binaries) (names []string) {
 	reads := func(command, variable, flag string, args ...string) {
 		words := slices.Concat([]string{lockd}, strings.Fields(command)[1:], args)
 		out, code := run(t, []string{variable + "=" + invalid}, words...)
-		if code > 0 && (strings.Contains(out, invalid) || strings.Contains(out, "--"+flag+" ")) {
+		if code > 0 && (strings.Contains(out, invalid) || regexp.MustCompile("--"+flag+"[ :]").MatchString(out)) {
 			names = append(names, "variable "+command+" reads "+variable)
 		}
 	}

@@ -17,14 +17,19 @@ const successorsTimeout = 2 * time.Second
 
 // outdatedBuild explains a refusal under rule 31.
 func outdatedBuild(p *api.Problem) string {
+	ref := render.PasteableRef(p.Ref)
+	name := ref
+	if locks.Reference.RuleForNew(p.Ref) != "" {
+		name += " --literal"
+	}
 	return fmt.Sprintf("build %d is older than build %d, which has already locked %s\n"+
 		"To roll back, keep later builds from undoing it:\n"+
-		"  lockctl freeze %[4]s --reason WHY\n"+
-		"  lockctl run --through %[4]s --reason WHY %[4]s -- CMD\n"+
+		"  lockctl freeze %[5]s --reason WHY\n"+
+		"  lockctl run --through %[4]s --reason WHY %[5]s -- CMD\n"+
 		"Only when the fixed build is waiting:\n"+
-		"  lockctl unfreeze %[4]s\n"+
+		"  lockctl unfreeze %[5]s\n"+
 		"If the counter has restarted: lockctl lock reset-build-number %[4]s",
-		p.BuildNumber, p.SupersededByBuild, render.Name(p.Ref), render.PasteableRef(p.Ref))
+		p.BuildNumber, p.SupersededByBuild, render.Name(p.Ref), ref, name)
 }
 
 // ownBuildHint is for a job that another one with the same build number has superseded.

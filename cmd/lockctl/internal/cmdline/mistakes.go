@@ -3,6 +3,7 @@ package cmdline
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -107,8 +108,10 @@ func checkFlagValues(command *cli.Command, args []string) error {
 }
 
 // dashedPrograms are often called with a "--" of their own.
-var dashedPrograms = strings.Fields(`aws-vault bundle cargo docker dotnet git helm kubectl npm npx oc pnpm podman
-	ssh sudo uv yarn`)
+var dashedPrograms = strings.Fields(`aws-vault bundle cargo docker dotnet flock git helm kubectl lockctl npm npx oc
+	pnpm podman runuser ssh sudo uv yarn`)
+
+var programPath = regexp.MustCompile(`^(\./|/(.*/)?s?bin/)`)
 
 // checkDashes refuses several operands among which CMD may have begun.
 func checkDashes(operands []operand, args []string) error {
@@ -119,9 +122,11 @@ func checkDashes(operands []operand, args []string) error {
 	if dashes < 0 {
 		return exit.Usagef("put -- before CMD: lockctl run REF... -- CMD [ARG...]")
 	}
+	if slices.Contains(args[:dashes], "--literal") || slices.Contains(args[:dashes], "--literal=true") {
+		return nil
+	}
 	for i, o := range operands {
-		isProgram := slices.Contains(dashedPrograms, o.word) || i > 0 && strings.HasPrefix(o.word, "./")
-		if isProgram && !slices.Contains(args[:dashes], "--literal") {
+		if slices.Contains(dashedPrograms, o.word) || i > 0 && programPath.MatchString(o.word) {
 			return exit.Usagef("%s looks like a program, but CMD begins only after the first \"--\".\n"+
 				"If that is a name, add --literal.", render.Pasteable(o.word))
 		}

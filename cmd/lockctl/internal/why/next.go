@@ -2,6 +2,7 @@ package why
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -27,8 +28,12 @@ func (e *Explanation) Steps() []advice.Step {
 	case e.State == "free":
 		return take
 	}
+	watch := render.Command("watch", e.Name)
+	if e.Name != path.Clean("/" + e.Name)[1:] { // only a key can be so
+		watch = render.CommandForID("watch", e.Name, "--literal")
+	}
 	all := append(e.waitStep(),
-		step(render.Command("watch", e.Name), "see when something happens to it"),
+		step(watch, "see when something happens to it"),
 		step(render.Command("history "+e.Kind.Flag(), e.Name), "see how its last holds ended"))
 	inTheWay := e.inTheWay()
 	if len(e.Freezes) > 0 {
