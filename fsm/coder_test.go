@@ -199,6 +199,13 @@ func TestEncodingsOfLevel5EqualTheGoldenFiles(t *testing.T) {
 	checkGolden(t, "level5_build_record", encode(nil, build, buildRecordFields))
 }
 
+func TestEncodingsOfAWaitTTLEqualTheGoldenFiles(t *testing.T) {
+	acquire := &gate.Acquire{Run: "run-1", Wants: []gate.Want{{Name: ref("prod/db")}}, WaitTTL: 3 * time.Second}
+	checkGolden(t, "level7_command_acquire", AppendCommand(nil, &gate.Command{Op: acquire}))
+	session := &gate.Session{ID: gate.SessionID{Number: 7, Nonce: 9}, WaitTTL: acquire.WaitTTL}
+	checkGolden(t, "level7_session", encode(nil, session, sessionFields))
+}
+
 func TestEncodingsOfLevel6EqualTheGoldenFiles(t *testing.T) {
 	name, session := ref("prod/db"), gate.SessionID{Number: 7, Nonce: 9}
 	open := &gate.Command{ClientID: 0xfedc_ba98_7654_3210, Op: &gate.OpenSession{TTL: time.Minute, Nonce: 9}}

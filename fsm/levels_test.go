@@ -153,6 +153,9 @@ func randomCommand(random *rand.Rand, view *gate.View, i uint64) *gate.Command {
 		op := randomAcquire(random, run)
 		if cmd.Op = op; what == 2 {
 			cmd, op.TTL, op.Nonce = &gate.Command{Op: op}, time.Minute, i+1
+			if view.Counters().Level() >= gate.WaitTTLLevel && i%2 == 0 {
+				op.WaitTTL = time.Second
+			}
 		}
 		op.Latest = cmd.Seq != 0 && op.Wait != 0 && what%2 == 0
 	case hold.Window != nil && what%3 == 0:

@@ -223,6 +223,7 @@ func acquireFields(c *coder, x *gate.Acquire) {
 	message(c, 13, &x.Attributes, attributesFields)
 	boolean(c, 14, &x.Extend)
 	pointer(c, 15, &x.Open, openSessionFields)
+	integer(c, 16, &x.WaitTTL)
 	c.require(len(x.Wants) > 0, "names")
 }
 
@@ -558,6 +559,7 @@ func sessionFields(c *coder, x *gate.Session) {
 	integer(c, 8, &x.Restart)
 	sharedText(c, 9, &x.User)
 	integer(c, 10, &x.ClientID)
+	integer(c, 11, &x.WaitTTL)
 }
 
 func acksFields(c *coder, x *gate.Acks) {

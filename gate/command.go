@@ -97,6 +97,9 @@ type Acquire struct {
 	// Command.Session is zero and Nonce its nonce.
 	TTL   time.Duration
 	Nonce uint64
+	// WaitTTL, when positive, takes the place of TTL while the request waits, and until the first keepalive after its
+	// grant (rule 9).
+	WaitTTL time.Duration
 	// Persistent holds belong to no session: only the request ends with it.
 	Persistent bool
 	// Latest ends the user's older request with Latest for the same names (rule 19). It needs Wait and a seq.

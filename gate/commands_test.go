@@ -213,7 +213,7 @@ func (g *generator) duplicate() *gate.Command {
 		return g.acquire()
 	}
 	a := *acquires[len(acquires)-1-g.n(min(len(acquires), 6))].Op.(*gate.Acquire)
-	a.Resume, a.Open, a.TTL, a.Nonce, a.Wait = 0, nil, 0, 0, 20*time.Second
+	a.Resume, a.Open, a.TTL, a.WaitTTL, a.Nonce, a.Wait = 0, nil, 0, 0, 0, 20*time.Second
 	if g.chance(15) {
 		a.TTL, a.Nonce, a.Latest = 10*time.Second, g.fresh(), false
 		return &gate.Command{Op: &a}
@@ -366,6 +366,7 @@ func (g *generator) acquire() *gate.Command {
 	a.UntilSuccess = a.UntilSuccess && a.MinHold > 0 && !a.Persistent
 	if g.chance(20) {
 		a.TTL, a.Nonce = 10*time.Second, g.fresh()
+		a.WaitTTL = time.Duration(a.Nonce%2) * 3 * time.Second
 		if g.chance(70) {
 			a.Wait = 20 * time.Second
 		}

@@ -219,7 +219,7 @@ func startedText(timers []gate.Timer) string {
 func (p *pair) run(timers []gate.Timer) {
 	for _, t := range timers {
 		maps.DeleteFunc(p.running, func(o gate.Timer, _ bool) bool { return o.Kind == t.Kind && o.ID == t.ID })
-		if t.After > 0 {
+		if t.First = 0; t.After > 0 { // a new leader has no First
 			p.running[t] = true
 		}
 	}

@@ -147,9 +147,11 @@ func hashRequest(r *Request) uint64 {
 	return h.attributes(r.Attributes).sum()
 }
 
+// hashSession negates WaitTTL, so that it cannot stand for a ClientID of the same value.
 func hashSession(x *Session) uint64 {
 	return hashStart.word(3).id(x.ID).text(string(x.User)).word(uint64(x.TTL)).word(uint64(x.LockDelay)).client(x.Client).
-		flag(x.Private).word(x.Lost).word(uint64(x.At)).word(x.Restart).unlessZero(uint64(x.ClientID)).sum()
+		flag(x.Private).word(x.Lost).word(uint64(x.At)).word(x.Restart).unlessZero(uint64(x.ClientID)).
+		unlessZero(uint64(-x.WaitTTL)).sum()
 }
 
 // hashAcks is zero for a client that has said nothing yet: that is not stored.

@@ -13,6 +13,9 @@ const MaxLevel = 7
 // a lower one before it takes a request. So only this package and fsm know what the lower levels lack.
 const MinLevel = 6
 
+// WaitTTLLevel is the level from which an acquire may have a WaitTTL.
+const WaitTTLLevel = 7
+
 // RaiseLevel lets the behaviour of a higher level begin with the next command. Every member must know
 // that level. Only admins may send it.
 type RaiseLevel struct{ Level uint32 }
@@ -86,6 +89,8 @@ func (c *Command) Needs() (level uint32, feature string) {
 
 func (op *Acquire) needs() (level uint32, feature string) {
 	switch {
+	case op.WaitTTL != 0:
+		return WaitTTLLevel, "a wait without run_id"
 	case op.BuildNumber != 0:
 		return 5, "build_number"
 	case op.Wait > MaxWait:

@@ -1,8 +1,10 @@
 package gate_test
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
+	"time"
 
 	"lockd/gate"
 )
@@ -84,6 +86,9 @@ func (m *model) grantOrQueue(request gate.Request, seq uint64, a *gate.Acquire) 
 	}
 	if request.Session = m.sessionFor(session, a); seq != 0 {
 		request.Joins = []gate.Join{{Session: session.Number, Seq: seq}}
+	}
+	if a.WaitTTL > 0 {
+		m.restartPrivate(request.Session, a.WaitTTL)
 	}
 	return m.enqueue(request)
 }
@@ -169,7 +174,7 @@ func (m *model) sessionFor(session gate.SessionID, a *gate.Acquire) gate.Session
 		return session
 	}
 	if s := m.privateOfAll(a); s != nil {
-		m.restartPrivate(s.ID)
+		m.restartPrivate(s.ID, 0)
 		return s.ID
 	}
 	return m.open(gate.Session{TTL: a.TTL, Client: &a.Client, Private: true}, a.Nonce).ID
@@ -218,7 +223,11 @@ func (m *model) grant(r gate.Request) gate.Result {
 		}
 	}
 	if r.Number != 0 && (!r.Persistent || m.used(r.Session)) {
-		m.restartPrivate(r.Session)
+		if s := m.session(r.Session); s != nil && s.Private {
+			short := s.WaitTTL // lasts until the next keepalive
+			m.restartPrivate(s.ID, 0)
+			m.out.Timers[len(m.out.Timers)-1].First = short
+		}
 	}
 	return result
 }
@@ -245,12 +254,12 @@ func (m *model) grantWaiting(r gate.Request, wants []gate.Want) gate.Result {
 	return result
 }
 
-// restartPrivate gives a private session its full TTL again.
-func (m *model) restartPrivate(id gate.SessionID) {
+// restartPrivate gives a private session its full TTL again, or that of its wait.
+func (m *model) restartPrivate(id gate.SessionID, waitTTL time.Duration) {
 	if s := m.session(id); s != nil && s.Private {
 		m.counters.Restart++
-		s.Restart = m.counters.Restart
-		m.out.Timers = append(m.out.Timers, gate.Timer{Kind: gate.SessionTTL, ID: id.Number, After: s.TTL, Restart: s.Restart})
+		s.Restart, s.WaitTTL = m.counters.Restart, waitTTL
+		m.out.Timers = append(m.out.Timers, gate.Timer{Kind: gate.SessionTTL, ID: id.Number, After: cmp.Or(waitTTL, s.TTL), Restart: s.Restart})
 	}
 }
 
@@ -363,7 +372,7 @@ func (m *model) join(own gate.Request, session gate.SessionID, seq uint64, a *ga
 		own.Joins = append(slices.Clone(own.Joins), gate.Join{Session: session.Number, Seq: seq})
 	}
 	m.update(own)
-	m.restartPrivate(own.Session)
+	m.restartPrivate(own.Session, a.WaitTTL)
 	return m.queued(own.Number)
 }
 

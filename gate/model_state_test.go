@@ -154,7 +154,7 @@ func (m *model) valid(name gate.Name, token uint64) (valid bool, current []uint6
 func (m *model) timers() []gate.Timer {
 	var timers []gate.Timer
 	for _, s := range m.sessions {
-		timers = append(timers, gate.Timer{Kind: gate.SessionTTL, ID: s.ID.Number, After: s.TTL, Restart: s.Restart})
+		timers = append(timers, gate.Timer{Kind: gate.SessionTTL, ID: s.ID.Number, After: cmp.Or(s.WaitTTL, s.TTL), Restart: s.Restart})
 	}
 	for _, r := range slices.Concat(m.listed(), m.removed) {
 		timers = append(timers, gate.Timer{Kind: gate.RequestWait, ID: r.Number, After: r.Wait})

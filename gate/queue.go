@@ -37,6 +37,9 @@ func (t *Table) enqueue(cmd *Command, op *Acquire, r *Request, c claim) Result {
 	if ok := t.enterSession(op, r); !ok {
 		return Result{Code: Overloaded, Run: r.Run}
 	}
+	if op.WaitTTL > 0 {
+		t.restart(t.session(r.Session), op.WaitTTL)
+	}
 	if overtaken != nil {
 		t.replaceRequest(overtaken, r)
 	}
@@ -114,7 +117,7 @@ func (t *Table) rejoin(cmd *Command, op *Acquire, old *Request) Result {
 		t.noteRun(r.Owner())
 	}
 	if x, _ := t.sessions.Get(r.Session.Number); x.Private {
-		t.restart(x)
+		t.restart(x, op.WaitTTL)
 	}
 	return t.queuedResult(&r)
 }
@@ -173,7 +176,8 @@ func (t *Table) grantRequest(r *Request, wants []Want) Result {
 	result := t.grant(t.claimOf(r.narrowed(wants)))
 	t.caller, t.byClient = Caller{}, false
 	if x := t.session(r.Session); x != nil && x.Private {
-		t.restart(x)
+		t.restart(x, 0)
+		t.out.Timers[len(t.out.Timers)-1].First = x.WaitTTL // its node may be gone
 	}
 	result.Waited = t.since(r.At)
 	t.settle(r, result, result)

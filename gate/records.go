@@ -1,6 +1,9 @@
 package gate
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // The records of a table. They are immutable once they are in it: a change puts
 // another record in place of the old one, so that versions can share them.
@@ -163,7 +166,12 @@ type Session struct {
 	Restart uint64
 	// ClientID is that of the command that opened the session. It is zero for a private session.
 	ClientID ClientID
+	// WaitTTL is that of the acquire that waits in a private session, or zero.
+	WaitTTL time.Duration
 }
+
+// PresentTTL returns for how long a keepalive renews x.
+func (x *Session) PresentTTL() time.Duration { return cmp.Or(x.WaitTTL, x.TTL) }
 
 // Acks says which replies a session's client has seen (rule 12).
 type Acks struct {

@@ -200,6 +200,8 @@ type Timer struct {
 	Kind  TimerKind
 	ID    uint64
 	After time.Duration
+	// First, unless it is zero, replaces After until the session's next keepalive.
+	First time.Duration
 	// Restart is the session's; zero for other kinds.
 	Restart uint64
 }

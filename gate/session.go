@@ -44,7 +44,7 @@ func (t *Table) enterSession(op *Acquire, r *Request) bool {
 	if op.TTL > 0 {
 		x = t.privateOf(r.Owner(), r.Wants)
 		if x != nil {
-			t.restart(x)
+			t.restart(x, 0)
 		} else {
 			x = t.newSession(Session{ID: SessionID{Nonce: op.Nonce}, TTL: op.TTL, Client: clientOf(op.Client, nil), Private: true})
 		}
@@ -75,17 +75,17 @@ func (s *state) privateOf(run Owner, wants []Want) *Session {
 	return nil
 }
 
-// restart gives a private session its full TTL again.
-func (t *Table) restart(x *Session) {
+// restart gives a private session its full TTL again, or waitTTL if that is not zero.
+func (t *Table) restart(x *Session, waitTTL time.Duration) {
 	t.counters.Restart++
 	next := *x
-	next.Restart = t.counters.Restart
+	next.Restart, next.WaitTTL = t.counters.Restart, waitTTL
 	t.putSession(&next)
 	t.out.Timers = append(t.out.Timers, next.timer())
 }
 
 func (x *Session) timer() Timer {
-	return Timer{Kind: SessionTTL, ID: x.ID.Number, After: x.TTL, Restart: x.Restart}
+	return Timer{Kind: SessionTTL, ID: x.ID.Number, After: x.PresentTTL(), Restart: x.Restart}
 }
 
 // clientOf returns who holds or waits: as the acquire says, else as its session

@@ -115,6 +115,9 @@ func (op *Acquire) validate() error {
 	if err == nil && op.TTL != 0 {
 		err = validateDuration("TTL", op.TTL, MinTTL, MaxTTL)
 	}
+	if err == nil && op.WaitTTL != 0 {
+		err = validateDuration("TTL of the wait", op.WaitTTL, MinTTL, op.TTL)
+	}
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package timekeeper
 
 import (
+	"cmp"
 	"container/heap"
 	"iter"
 	"math"
@@ -150,8 +151,9 @@ func (k *Keeper) Set(set gate.Timer, now time.Time) {
 		t = &timer{key: key, position: -1}
 		k.timers[key] = t
 	}
-	t.duration = set.After
+	t.duration = cmp.Or(set.First, set.After)
 	k.restart(t)
+	t.duration = set.After
 }
 
 // restart gives the timer its full duration again. An expiry that was proposed before

@@ -12,6 +12,17 @@ import (
 	"lockd/transport/httpapi/internal/problem"
 )
 
+// unnamedWaitTTL is how long a request whose run only this node knows outlives a node that hangs.
+const unnamedWaitTTL = 3 * time.Second
+
+// limitUnnamedWait has such a request end with this node, because nobody else could use its grant (rule 9).
+func (s *Server) limitUnnamedWait(op *operation.Operation) {
+	if acquire, ok := op.Command.Op.(*gate.Acquire); ok && op.HasNewRun && acquire.Wait > 0 &&
+		s.config.Node.Level() >= gate.WaitTTLLevel {
+		acquire.WaitTTL = min(acquire.TTL, unnamedWaitTTL)
+	}
+}
+
 // answerQueued responds to an acquire that the lock table has queued. Only a caller that polls gets 202, because
 // others take any 2xx for a grant. The request stays queued even if the connection breaks (rule 9), unless no caller
 // can know its run.
@@ -20,6 +31,9 @@ func (s *Server) answerQueued(x *exchange, op *operation.Operation, queued *clus
 		defer s.unnamedWaits.Done()
 	}
 	last, p := s.await(x, op, queued)
+	if last != nil && last.Result.Code == gate.Acquired && !s.claim(x, op, queued.Result.Session) {
+		last = queued
+	}
 	if last != nil && last.Result.Code != gate.Queued {
 		if receipt := op.Receipt(last.Result); receipt != nil {
 			// If this fails, the run's next acquire is told of the removal once more.
@@ -41,6 +55,15 @@ func (s *Server) answerQueued(x *exchange, op *operation.Operation, queued *clus
 		"it is stopping, or has not heard from a leader in time; "+advice)
 	p.Retryable = true
 	return p
+}
+
+// claim gives a late grant its full TTL, and reports whether it has that (rule 9).
+func (s *Server) claim(x *exchange, op *operation.Operation, session gate.SessionID) bool {
+	if op.Command.Op.(*gate.Acquire).WaitTTL == 0 {
+		return true
+	}
+	leases, err := s.config.Node.Keepalive(x.r.Context(), op.Command.Caller, []gate.SessionID{session})
+	return err == nil && leases[0].Alive
 }
 
 // closePrivateSession ends the request, and the hold if it was granted meanwhile. It reports whether that has worked.

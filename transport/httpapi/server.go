@@ -237,6 +237,7 @@ func (s *Server) limitOf(route *route) *admission.Limit {
 
 // command carries out a command. It responds at once, unless the request is queued.
 func (s *Server) command(x *exchange, op *operation.Operation) *api.Problem {
+	s.limitUnnamedWait(op)
 	permit, p := s.limits.Renewals.Acquire(x.r.Context(), &x.who, op.Renewals())
 	if p != nil {
 		return p

@@ -6,6 +6,7 @@ import (
 
 	"lockd/cluster/internal/env"
 	"lockd/gate"
+	"lockd/internal/chans"
 )
 
 // Lease is what a keepalive found.
@@ -119,9 +120,9 @@ func (t *timers) fill(leases []Lease, renewals []Renewal) bool {
 		}
 		left, runs := t.keeper.Left(r.ID.Number, now)
 		if !runs {
-			left = session.TTL
+			left = session.PresentTTL()
 		}
-		leases[i] = Lease{ID: r.ID, Alive: true, TTL: session.TTL, Left: left, Lost: session.Lost}
+		leases[i] = Lease{ID: r.ID, Alive: true, TTL: session.PresentTTL(), Left: left, Lost: session.Lost}
 	}
 	return true
 }
@@ -131,4 +132,20 @@ func (t *Term) TTLLeft(id gate.SessionID) (time.Duration, bool) {
 	t.timers.mu.Lock()
 	defer t.timers.mu.Unlock()
 	return t.timers.keeper.Left(id.Number, t.env.Clock())
+}
+
+// abandonedTTL lets a node that has only lost its connection resume the request.
+const abandonedTTL = 250 * time.Millisecond
+
+// Abandon is for a queued request whose node is gone. If only that node renews its session, that soon expires.
+func (t *Term) Abandon(id gate.SessionID) {
+	timers := t.timers
+	timers.mu.Lock()
+	defer timers.mu.Unlock()
+	view, _ := timers.replica.View() // under the lock, so that the timer of a grant comes later
+	if x, lives := view.Session(id); lives && x.WaitTTL > 0 && !timers.keeper.IsExpiring(id.Number) {
+		soon := gate.Timer{Kind: gate.SessionTTL, ID: id.Number, After: x.WaitTTL, First: abandonedTTL}
+		timers.keeper.Set(soon, t.env.Clock())
+		chans.TrySend(timers.changed, struct{}{})
+	}
 }

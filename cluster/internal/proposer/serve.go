@@ -7,6 +7,7 @@ import (
 
 	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/env"
+	"lockd/cluster/internal/leader"
 	"lockd/cluster/internal/router"
 	"lockd/cluster/internal/rpc"
 	"lockd/fsm"
@@ -17,6 +18,8 @@ import (
 type servedBatch struct {
 	ctx   context.Context
 	reply func(payload []byte, last bool)
+	// leader is nil unless this node leads, in that term.
+	leader *leader.Term
 	term  uint64
 
 	mu      sync.Mutex
@@ -44,7 +47,7 @@ func (p *Proposer) Serve(ctx context.Context, payload []byte, reply func([]byte,
 	s := &servedBatch{ctx: ctx, reply: reply, results: make([]batcher.Result, len(commands)), unfinished: len(commands)}
 	t := p.router.Leader().Self
 	if t != nil {
-		s.term = t.Number()
+		s.leader, s.term = t, t.Number()
 	}
 	proposals, valid := make([]batcher.Proposal, len(commands)), make([]*batcher.Proposal, 0, len(commands))
 	done := s.record
@@ -98,12 +101,13 @@ func (s *servedBatch) record(i int, a batcher.Result) {
 // register has the late frames sent as the results come, while the other node is there.
 func (s *servedBatch) register() {
 	var registered []*batcher.Registration
+	var sessions []gate.SessionID
 	for _, a := range s.results {
 		if a.IsQueued() {
 			request := a.Result.Request
 			r := a.Waits.NewRegistration(request, func(late batcher.Result) { s.late(request, late) })
 			r.Register()
-			registered = append(registered, r)
+			registered, sessions = append(registered, r), append(sessions, a.Result.Session)
 		}
 	}
 	s.results = nil
@@ -111,8 +115,9 @@ func (s *servedBatch) register() {
 	defer s.mu.Unlock()
 	if s.waiting > 0 {
 		s.stopWatching = context.AfterFunc(s.ctx, func() {
-			for _, r := range registered {
+			for i, r := range registered {
 				r.Unregister()
+				s.leader.Abandon(sessions[i])
 			}
 		})
 	}

@@ -1,6 +1,7 @@
 package proposer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -100,7 +101,7 @@ func (w *Waiter) Start(ctx context.Context, registry *batcher.Registry) {
 	if !w.closed {
 		w.stopWatching = context.AfterFunc(ctx, w.Close)
 		if a, ok := w.cmd.Op.(*gate.Acquire); ok && a.TTL > 0 {
-			pause := RenewalPause(a.TTL)
+			pause := RenewalPause(cmp.Or(a.WaitTTL, a.TTL))
 			w.renewal = time.AfterFunc(pause, func() { w.owner.proposer.env.Spawn(func() { w.renewSession(pause) }) })
 		}
 	}

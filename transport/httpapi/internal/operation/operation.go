@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"time"
@@ -46,7 +47,7 @@ func (op *Operation) MayWait() bool {
 // Renewals returns how often in a minute the node renews a session while op.Command waits.
 func (op *Operation) Renewals() int {
 	if acquire, ok := op.Command.Op.(*gate.Acquire); ok && acquire.Wait > 0 && acquire.TTL > 0 {
-		return int(max(1, time.Minute/cluster.RenewalPause(acquire.TTL)))
+		return int(max(1, time.Minute/cluster.RenewalPause(cmp.Or(acquire.WaitTTL, acquire.TTL))))
 	}
 	return 0
 }
