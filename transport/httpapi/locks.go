@@ -13,6 +13,8 @@ import (
 func acquireLocks(r *request) operation.Operation {
 	var b api.LockAcquire
 	r.read(&b)
+	r.adviseOnUnknown(`"shared"`, `For a shared lock, send "mode": "shared"`)
+	r.adviseOnUnknown(`"tree"`, `To lock everything below the reference, send "scope": "tree"`)
 	checkRange(r, "limit", b.Limit, 1, gate.MaxLimit)
 	op := &gate.Acquire{Wants: r.wants(&b)}
 	if b.Limit > 1 { // limit 1 is the exclusive mode

@@ -22,9 +22,7 @@ type releaseFields struct {
 // readRelease is read for a release. Its caller must not just drop a field that was meant to report the outcome.
 func (r *request) readRelease(body any) {
 	r.read(body)
-	if r.problem != nil && strings.Contains(r.problem.Detail, " is unknown; ") {
-		r.problem.Detail += `. To report the outcome, send "success": true or "failure": "WHY"`
-	}
+	r.adviseOnUnknown("", `To report the outcome, send "success": true or "failure": "WHY"`)
 }
 
 // release completes a release that has its names already.

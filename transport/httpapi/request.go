@@ -321,3 +321,10 @@ func (r *request) refusePrefix(name string) {
 		r.refuseField("prefix", fmt.Sprintf("cannot be combined with %s; send one of the two", name))
 	}
 }
+
+// adviseOnUnknown adds advice to the refusal of an unknown field: of that with the quoted name, or of any.
+func (r *request) adviseOnUnknown(quotedName, advice string) {
+	if r.problem != nil && strings.Contains(r.problem.Detail, quotedName+" is unknown; ") {
+		r.problem.Detail += ". " + advice
+	}
+}
