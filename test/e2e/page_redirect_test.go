@@ -16,7 +16,7 @@ func TestThePagesProgramsDoNotWorkBehindARedirect(t *testing.T) {
 	c := real.Start(t, binaries, 1)
 	newCaller(t, c).post(http.StatusOK, "/v1/locks/acquire", api.LockAcquire{Ref: "busy", Persistent: true, RunID: "other"})
 	for _, front := range []struct{ url, words string }{
-		{badnode.Redirects(t, c.URLs()), "301|redirected"}, {badnode.FollowsRedirect(t, c.URLs()), "takes POST"},
+		{badnode.Redirects(t, c.URLs()), "redirected"}, {badnode.FollowsRedirect(t, c.URLs()), "takes POST"},
 	} {
 		for _, p := range pagePrograms(t) {
 			p.wait = "5" // a program that takes the redirect for an outage would retry for an hour

@@ -45,7 +45,7 @@ type pageProgram struct {
 	name, file string
 	// tools are its interpreter and what else it needs.
 	tools []string
-	// work is the command of a program that runs one.
+	// work are further arguments.
 	work []string
 	// caller is appended to a program that is only a function.
 	caller string
@@ -99,7 +99,7 @@ func pageBlocks(t *testing.T) (examples, programs []real.Block) {
 	for _, b := range real.Blocks(string(text)) {
 		if b.Language == "sh" || b.Language == "json" {
 			examples = append(examples, b)
-		} else {
+		} else if b.Language != "ruby" { // page_recipes_test.go runs those
 			programs = append(programs, b)
 		}
 	}
@@ -111,10 +111,6 @@ func pagePrograms(t *testing.T) []pageProgram {
 	t.Helper()
 	_, blocks := pageBlocks(t)
 	known := map[string]pageProgram{
-		"bash": {
-			file: "lock.sh", tools: []string{"bash", "curl"},
-			work: []string{"sh", "-c", `echo "token $LOCKD_FENCE"; read line`},
-		},
 		"python": {file: "lock.py", tools: []string{"python3"}, caller: pythonCaller},
 	}
 	var programs []pageProgram
@@ -244,19 +240,18 @@ func TestThePagesResponsesAreReal(t *testing.T) {
 		t.Fatalf("the page has %d blocks of requests and responses, want pairs", len(examples))
 	}
 	node := real.Start(t, binaries, 1).Leader()
-	var session, run string // those of the first grant
+	var session string // that of the first grant
 	for pair := range slices.Chunk(examples, 2) {
 		if usesCredentials(pair[0]) {
 			continue // TestThePageWorksWithTLSAndCredentials runs it
 		}
 		command := strings.ReplaceAll(pair[0].Text, "http://127.0.0.1:7420", node.URL)
-		command = pageRunID.ReplaceAllString(command, run)
 		got, err := exec.Command("sh", "-c", pageSessionID.ReplaceAllString(command, session)).Output()
 		if err != nil || !isShown(got, pair[1]) {
 			t.Fatalf("line %d prints (error: %v)\n%s\nand the page shows\n%s", pair[0].Line, err, got, pair[1].Text)
 		}
 		if session == "" {
-			session, run = string(pageSessionID.Find(got)), string(pageRunID.Find(got))
+			session = string(pageSessionID.Find(got))
 		}
 	}
 }
@@ -284,7 +279,7 @@ func TestThePageWorksWithTLSAndCredentials(t *testing.T) {
 	}
 	for _, p := range pagePrograms(t) {
 		script := "{\n" + examples[i].Text + `} >/dev/null
-			CURL_CA_BUNDLE=lockd-ca.pem SSL_CERT_FILE=lockd-ca.pem exec "$@"`
+			SSL_CERT_FILE=lockd-ca.pem exec "$@"`
 		h := start(t, shell(script, append([]string{p.tools[0], p.file, "prod/" + p.name}, p.work...)...))
 		h.awaitLine(t)
 		h.finish(t)
@@ -422,9 +417,6 @@ func TestThePagesFunctionExcludesThreadsWhileTheLeaderDies(t *testing.T) {
 		urls = append(urls, n.URL)
 	}
 	for _, p := range pagePrograms(t) {
-		if p.caller == "" {
-			continue
-		}
 		p.work = []string{"4"}
 		h := p.hold(t, "counter", strings.Join(urls, ","))
 		leader.Kill()
