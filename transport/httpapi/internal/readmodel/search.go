@@ -24,6 +24,16 @@ func matcher(search string) func(gate.Name, gate.Owner, *gate.Client, string) bo
 
 // compareNaturally orders names as people do: dev-2 comes before dev-10. The longer of two numbers is the greater.
 func compareNaturally(a, b string) int {
+	// Names often share a long beginning. It is skipped in steps, up to a number that may go on.
+	const step = 16
+	same := 0
+	for same+step <= min(len(a), len(b)) && a[same:same+step] == b[same:same+step] {
+		same += step
+	}
+	for same > 0 && leadingDigits(a[same-1:same]) > 0 {
+		same--
+	}
+	a, b = a[same:], b[same:]
 	for a != "" && b != "" {
 		m, n := leadingDigits(a), leadingDigits(b)
 		if m == 0 || n == 0 {
