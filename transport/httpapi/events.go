@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"lockd/api"
 	"lockd/cluster"
@@ -139,6 +140,8 @@ type eventStream struct {
 	filter  eventFilter
 	// seen is the last event that the filter has seen, and sent the last id sent.
 	seen, sent cluster.EventID
+	// wrote is the time of the last write. Events that the filter drops must not put off a heartbeat.
+	wrote time.Time
 }
 
 // run copies events until the client leaves, the node drains, or the client is too slow or loses
@@ -163,12 +166,12 @@ func (s *eventStream) run(subscription *cluster.Subscription) {
 
 // next waits for events, or until a heartbeat is due. It reports whether the stream goes on.
 func (s *eventStream) next(ctx context.Context, subscription *cluster.Subscription) bool {
-	waiting, cancel := context.WithTimeout(ctx, s.handler.config.Heartbeat)
+	waiting, cancel := context.WithDeadline(ctx, s.wrote.Add(s.handler.config.Heartbeat))
 	events, err := subscription.Next(waiting)
 	cancel()
 	switch {
 	case err == nil:
-		if !s.sendEvents(events) {
+		if !s.sendEvents(events) || time.Since(s.wrote) > s.handler.config.Heartbeat && !s.sendHeartbeat() {
 			return false
 		}
 		if len(events) < cluster.MaxEventsRead {
@@ -242,6 +245,7 @@ func (s *eventStream) sendDropped(p *api.Problem) {
 
 // write sends b at once. It returns false if the client is gone or too slow.
 func (s *eventStream) write(b []byte) bool {
+	s.wrote = time.Now()
 	s.x.limitWrite(eventWriteTimeout)
 	_, err := s.x.w.Write(b)
 	return err == nil && http.NewResponseController(s.x.w).Flush() == nil

@@ -251,6 +251,20 @@ func TestAQuietStreamShowsSignsOfLifeAndMovesItsPlaceOn(t *testing.T) {
 	})
 }
 
+func TestEventsOfOtherNamesDoNotPutOffTheSignsOfLife(t *testing.T) {
+	withNode(t, func(t *testing.T, h *harness) {
+		quiet, begun := h.serve().stream("?prefix=team/", ""), time.Now()
+		for _, key := range []string{"a", "b", "c"} {
+			time.Sleep(3 * time.Second)
+			h.post("/v1/keys/acquire", `{"key":"`+key+`","persistent":true,"run_id":"r"}`).is(200)
+		}
+		if beat, _ := quiet.next(); time.Since(begun) > 11*time.Second || beat.comments == "" {
+			t.Errorf("after %v: %+v", time.Since(begun), beat)
+		}
+		_ = quiet.body.Close()
+	})
+}
+
 func TestEventsThatAreGoneAre410(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
 		h.call(t.Context(), http.MethodGet, "/v1/events", "", "Last-Event-ID", "0-0").problem(api.CodeTooOld)
