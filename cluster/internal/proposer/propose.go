@@ -61,7 +61,11 @@ func (p *Proposer) Propose(ctx context.Context, client string, cmd *gate.Command
 		return refusal
 	}
 	c := command{cmd, fsm.AppendCommand(make([]byte, 0, usualCommandBytes), cmd), client}
-	first, result := p.try(ctx, c, time.Now())
+	once := ctx
+	if _, isRelease := cmd.Op.(*gate.Release); isRelease && ctx.Err() == nil {
+		once = context.WithoutCancel(ctx) // a caller that does not wait for a slow disk still wants its lock freed
+	}
+	first, result := p.try(once, c, time.Now())
 	return p.complete(ctx, c, first, result)
 }
 

@@ -20,7 +20,7 @@ type servedBatch struct {
 	reply func(payload []byte, last bool)
 	// leader is nil unless this node leads, in that term.
 	leader *leader.Term
-	term  uint64
+	term   uint64
 
 	mu      sync.Mutex
 	results []batcher.Result
