@@ -61,12 +61,13 @@ func newRecipes(t *testing.T, language string) *recipes {
 	k.c.ServeTLS()
 	k.c.StartAll()
 	var credentials api.Credentials
-	if err := json.Unmarshal([]byte(k.read(k.c.AddUser("service", "break db"))), &credentials); err != nil {
+	file := k.c.AddUser("service", "break db")
+	if err := json.Unmarshal([]byte(k.read(file)), &credentials); err != nil {
 		t.Fatal(err)
 	}
 	ca := filepath.Join(dir, "ca.pem")
 	k.write(ca, credentials.CA)
-	k.env = append(os.Environ(), "LOCKD_TOKEN="+credentials.Token, "SSL_CERT_FILE="+ca,
+	k.env = append(os.Environ(), "LOCKD_TOKEN="+credentials.Token, "SSL_CERT_FILE="+ca, "LOCKD_CREDENTIALS="+file,
 		"JOURNAL="+k.journal, "PATH="+filepath.Dir(binaries.Lockctl())+":"+os.Getenv("PATH"))
 	return k
 }
@@ -110,11 +111,11 @@ func (k *recipes) lockctl(first *real.Node, args ...string) string {
 	return string(out)
 }
 
-func (k *recipes) awaitWaiter(at *real.Node) {
-	k.c.Await(maxGap, "a program waits", func() bool {
+func (k *recipes) awaitWaiters(at *real.Node, n int) {
+	k.c.Await(maxGap, fmt.Sprint(n, " programs wait"), func() bool {
 		var state api.LockState
 		text := k.lockctl(at, "lock", "get", "db", "-o", "json")
-		return json.Unmarshal([]byte(text), &state) == nil && state.WaiterCount == 1
+		return json.Unmarshal([]byte(text), &state) == nil && int(state.WaiterCount) == n
 	})
 }
 
@@ -192,34 +193,25 @@ func forEachFault(t *testing.T, test func(k *recipes, victim, sound *real.Node, 
 func TestShortWorkGoesOnWhenANodeFails(t *testing.T) {
 	t.Parallel()
 	forEachFault(t, func(k *recipes, victim, sound *real.Node, fail func()) {
-		holder, waiter := k.start(victim, "short", "db"), k.start(victim, "short", "db")
+		holder, waiter := k.start(victim, "short", "db", "5"), k.start(victim, "short", "db", "30")
 		k.next(holder)
 		k.expect(holder, "granted")
 		k.next(waiter)
-		k.awaitWaiter(sound)
+		k.awaitWaiters(sound, 1)
 		fail()
 		k.next(holder)
 		k.expect(holder, "released")
 
-		// A node that hangs in the middle of a call may cost that call, which must not leave its grant behind.
-		turns, line := 2, waiter.awaitLine(k.t)
-		if strings.HasPrefix(line, "granted") {
-			k.next(waiter)
-			k.expect(waiter, "released")
-			turns++
-		}
-		var word string
-		var seconds float64
-		if _, err := fmt.Sscan(line, &word, &seconds); err != nil || seconds > 10+slack.Seconds() {
-			k.t.Errorf("with a wait of 5 s: %s", line)
-		}
+		line := k.expect(waiter, "granted")
 		k.t.Log("waiting:", line)
-		late := k.start(victim, "short", "db")
+		k.next(waiter)
+		k.expect(waiter, "released")
+		late := k.start(victim, "short", "db", "30")
 		k.next(late)
 		k.t.Log("afterwards:", k.expect(late, "granted"))
 		k.next(late)
 		k.expect(late, "released")
-		k.checkTurns(turns)
+		k.checkTurns(3)
 	})
 }
 
@@ -227,7 +219,7 @@ func TestShortWorkHasItsLockUntilItsDeadline(t *testing.T) {
 	t.Parallel()
 	forEachLanguage(t, func(t *testing.T, k *recipes) {
 		node := k.c.Leader()
-		first, second := k.start(node, "short", "db"), k.start(node, "short", "db")
+		first, second := k.start(node, "short", "db", "5"), k.start(node, "short", "db", "5")
 		began := time.Now()
 		k.next(first)
 		var waited, left float64
@@ -249,9 +241,9 @@ func TestShortWorkHasItsLockUntilItsDeadline(t *testing.T) {
 			t.Errorf("the lock was granted again %v before the deadline of its work", early)
 		}
 		k.breakTurn(node, 2) // the next one waits until the work has ended
-		third := k.start(node, "short", "db")
+		third := k.start(node, "short", "db", "30")
 		k.next(third)
-		k.awaitWaiter(node)
+		k.awaitWaiters(node, 1)
 		k.next(second)
 		k.expect(second, "released")
 		k.expect(third, "granted")
@@ -268,7 +260,7 @@ func TestLongWorkAndItsFollowerGoOnWhenANodeFails(t *testing.T) {
 		k.expect(first, "granted")
 		k.expect(follower, "a:1")
 		second := k.start(victim, "long", "db", "b:2")
-		k.awaitWaiter(sound)
+		k.awaitWaiters(sound, 1)
 		k.checkTurns(1)
 		fail()
 		failed := time.Now()
@@ -291,8 +283,14 @@ func TestLongWorkEndsWithABreakOrACrash(t *testing.T) {
 		k.expect(follower, "nobody")
 		broken := k.start(node, "long", "db", "a:1")
 		k.expect(follower, "a:1")
+		gone := k.start(node, "long", "db", "c:3")
+		k.awaitWaiters(node, 1)
+		if err := gone.cmd.Process.Kill(); err != nil {
+			t.Fatal(err)
+		}
+		k.awaitWaiters(node, 0)
 		killed := k.start(node, "long", "db", "b:2")
-		k.awaitWaiter(node)
+		k.awaitWaiters(node, 1)
 		k.breakTurn(node, 1)
 		broken.awaitLoss(t, maxGap)
 		k.awaitLeader(follower, "b:2")
@@ -306,5 +304,21 @@ func TestLongWorkEndsWithABreakOrACrash(t *testing.T) {
 			t.Errorf("the crash is no failure:\n%s", history)
 		}
 		k.checkTurns(2)
+	})
+}
+
+func TestShortWorkGivesUpWhenAllNodesHang(t *testing.T) {
+	t.Parallel()
+	forEachLanguage(t, func(t *testing.T, k *recipes) {
+		caller := k.start(k.c.Leader(), "short", "db", "5")
+		for _, n := range k.c.Nodes {
+			n.Signal(syscall.SIGSTOP)
+		}
+		k.next(caller)
+		var seconds float64
+		line := k.expect(caller, "refused")
+		if _, err := fmt.Sscanf(line, "refused %f", &seconds); err != nil || seconds > 10+slack.Seconds() {
+			t.Errorf("with a wait of 5 s: %s", line)
+		}
 	})
 }

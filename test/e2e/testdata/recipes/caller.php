@@ -12,7 +12,7 @@ if ($recipe === "short") {
                 write($token);
                 fgets(STDIN);
                 write($token);
-            });
+            }, (float) $argv[3]);
             echo "released\n";
         } catch (Exception $error) {
             printf("refused %f %s\n", now() - $start, trim($error->getMessage()));

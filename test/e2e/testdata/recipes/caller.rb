@@ -4,11 +4,11 @@ $stdout.sync = true
 def write(token) = File.write(ENV.fetch("JOURNAL"), "#{token}\n", mode: "a")
 
 case ARGV
-in ["short", ref] # one call for each line of input; it says how it ended, and after how many seconds
+in ["short", ref, wait] # one call for each line of input; it says how it ended, and after how many seconds
   while $stdin.gets
     start = now
     begin
-      with_lock(ref) do |token, deadline|
+      with_lock(ref, Integer(wait)) do |token, deadline|
         puts "granted #{now - start} #{deadline - now}"
         write(token)
         $stdin.gets
