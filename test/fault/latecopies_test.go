@@ -19,7 +19,7 @@ import (
 	"lockd/test/real"
 )
 
-// commandTimeout is how long docs/HTTP.md tells a caller to wait for a command.
+// commandTimeout is how long a caller must wait to leave no copy (rule 12).
 const commandTimeout = 30 * time.Second
 
 // An outage is a service with only an HTTP library, and a follower whose cable can be pulled.

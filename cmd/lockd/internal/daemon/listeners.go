@@ -18,7 +18,7 @@ import (
 
 const (
 	// clientGone is the time after which a client counts as gone whose machine answers no packet.
-	// docs/HTTP.md promises that no copy of a command arrives after 30 s, and the kernel's timers fire late.
+	// Rule 12 promises that no copy of a command arrives after 30 s, and the kernel's timers fire late.
 	// It must stay above 27 s, because TCP repeats a lost response after about 13 and 26 s.
 	clientGone = 28 * time.Second
 	// A silent client gets keepaliveProbes probes before that, one in each keepaliveInterval.
