@@ -15,7 +15,7 @@ import (
 // unnamedWaitTTL is how long a request whose run only this node knows outlives a node that hangs.
 const unnamedWaitTTL = 3 * time.Second
 
-// limitUnnamedWait has such a request end with this node, because nobody else could use its grant (rule 9).
+// limitUnnamedWait makes a wait without run_id end with this node. No other node knows its run (rule 9).
 func (s *Server) limitUnnamedWait(op *operation.Operation) {
 	if acquire, ok := op.Command.Op.(*gate.Acquire); ok && op.HasNewRun && acquire.Wait > 0 &&
 		s.config.Node.Level() >= gate.WaitTTLLevel {
