@@ -191,8 +191,8 @@ type clientConn struct {
 	idleSince atomic.Int64
 	reading   atomic.Bool
 	isStream  atomic.Bool
-	// hasNearDeadline is set by SetReadDeadline.
-	hasNearDeadline atomic.Bool
+	// nearDeadline is set by SetReadDeadline, on the clock of all.now. It is 0 for a far deadline, or none.
+	nearDeadline atomic.Int64
 
 	// received counts the bytes since the connection was last idle. Only Read uses readCharge: see chargeRead.
 	received   atomic.Int64
@@ -223,11 +223,21 @@ func (c *clientConn) Read(b []byte) (int, error) {
 		c.received.Add(int64(n))
 		if !c.hasInput {
 			c.hasInput = true
-			c.all.handshakes.Wait(c.account)
+			c.awaitHandshake()
 		}
 		c.all.turns.Yield(c.account)
 	}
 	return n, err
+}
+
+// awaitHandshake waits in the line of new connections. That is the node's delay, so it does not count against the time
+// that the client has for its handshake or its first header.
+func (c *clientConn) awaitHandshake() {
+	began := c.all.now()
+	c.all.handshakes.Wait(c.account)
+	if deadline, waited := c.nearDeadline.Load(), c.all.now()-began; deadline != 0 {
+		_ = c.Conn.SetDeadline(c.all.began.Add(time.Duration(deadline + waited))) // it fails only if c is closed
+	}
 }
 
 // Write implements net.Conn.

@@ -11,11 +11,17 @@ import (
 // SetReadDeadline implements net.Conn. Only its near deadline tells a connection that waits for the rest of a header
 // from an idle one.
 func (c *clientConn) SetReadDeadline(t time.Time) error {
-	c.hasNearDeadline.Store(!t.IsZero() && time.Until(t) < nearDeadline)
+	var near time.Duration
+	if !t.IsZero() && time.Until(t) < nearDeadline {
+		near = max(1, t.Sub(c.all.began))
+	}
+	c.nearDeadline.Store(int64(near))
 	return c.Conn.SetReadDeadline(t)
 }
 
-func (c *clientConn) awaitsHeader() bool { return c.idleSince.Load() != 0 && c.hasNearDeadline.Load() }
+func (c *clientConn) awaitsHeader() bool {
+	return c.idleSince.Load() != 0 && c.nearDeadline.Load() != 0
+}
 
 // noteHeader closes connections that wait for a header, until each of the others could hold size bytes.
 func (l *connections) noteHeader(size int) {
