@@ -131,6 +131,8 @@ type Voters struct {
 	Self string `json:"self"`
 	// ClientURLs lacks the voters that are leaving, and those that have never answered that node.
 	ClientURLs []string `json:"client_urls"`
+	// Version changes with ClientURLs. A keepalive reports it, so that a holder need not ask again and again.
+	Version string `json:"version,omitzero"`
 }
 
 // IsReady reports whether the member has answered, and knows no reason why it could not acknowledge

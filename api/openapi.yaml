@@ -3009,6 +3009,7 @@ components:
         ttl_ms: {$ref: '#/components/schemas/Milliseconds'}
         expires_in_ms: {$ref: '#/components/schemas/Milliseconds'}
         lost: {type: integer, format: int64, minimum: 0, description: 'How many holds the session has lost so far: they were broken, moved to another session, or released by a command that does not name this session'}
+        voters_version: {type: string, description: 'The `version` that `GET /v1/voters` would return. Absent if the node does not know it'}
     KeepAlive:
       type: object
       required: [ids]
@@ -3396,6 +3397,7 @@ components:
           description: Excludes voters that are leaving or have never responded to this node
           type: array
           items: {type: string, minLength: 1}
+        version: {type: string, description: 'Changes with `client_urls`. While keepalives report the same, there is no need to ask again'}
     MemberState:
       type: string
       description: |

@@ -28,6 +28,8 @@ type SessionKept struct {
 	ExpiresInMS int64  `json:"expires_in_ms"`
 	// Lost is how many holds of the session were broken or moved to another session so far.
 	Lost uint64 `json:"lost"`
+	// VotersVersion is the present Voters.Version, or empty if the node would have to ask the other members for it.
+	VotersVersion string `json:"voters_version,omitzero"`
 }
 
 // KeepAlive is the body of POST /v1/sessions/keepalive.

@@ -53,7 +53,7 @@ func (s *Server) lockRoutes() []route {
 		{"POST /v1/sessions", mayLock, openSession, nil, nil},
 		{"GET /v1/sessions", mayRead, listSessions, nil, page},
 		{"POST /v1/sessions/keepalive", owner, keepSessionsAlive, nil, nil},
-		{"POST /v1/sessions/{id}/keepalive", owner, keepSessionAlive, nil, nil},
+		{"POST /v1/sessions/{id}/keepalive", owner, s.keepSessionAlive, nil, nil},
 		{"GET /v1/sessions/{id}", mayRead, getSession, nil, read},
 		{"DELETE /v1/sessions/{id}", owner, closeSession, nil, nil},
 	}
@@ -89,7 +89,6 @@ func (s *Server) userRoutes() []route {
 // clusterRoutes are for operators and their tools, and for both kinds of stream.
 func (s *Server) clusterRoutes() []route {
 	status := &statusHandler{&s.config, s.executor}
-	voters := &voterHandler{node: s.config.Node, self: s.config.ClientURL}
 	maintenance := &adminHandler{&s.config}
 	profiles := &profileHandler{s}
 	members := &memberHandler{&s.config}
@@ -97,7 +96,7 @@ func (s *Server) clusterRoutes() []route {
 	events := &eventHandler{Server: s}
 	return []route{
 		{"GET /v1/status", anyUser, nil, s.asReport(status.serveStatus), nil},
-		{"GET /v1/voters", anyUser, voters.getVoters, nil, nil},
+		{"GET /v1/voters", anyUser, s.voters.getVoters, nil, nil},
 		{"GET /v1/leader", anyUser, nil, status.serveLeader, nil},
 		{"POST /v1/leader/transfer", admin, nil, maintenance.transferLeadership, nil},
 		{"GET /v1/snapshot", admin, nil, limited(s.limits.Backups, maintenance.serveBackup), nil},

@@ -35,6 +35,7 @@ type Server struct {
 
 	streams *stream.Server
 	metrics *metrics
+	voters  *voterHandler
 	denials *denialLog
 	ids     *requestIDs
 	index   operation.HighestIndex
@@ -66,7 +67,7 @@ func New(config Config) (*Server, error) {
 	s := &Server{
 		config: config, router: newRouter(), auth: &authenticator{Config: &config, limits: limits}, limits: limits,
 		executor: operation.NewExecutor(config.Node, limits, config.Clock), metrics: metrics, ids: newRequestIDs(),
-		denials: &denialLog{logger: config.Logger},
+		denials: &denialLog{logger: config.Logger}, voters: &voterHandler{node: config.Node, self: config.ClientURL},
 	}
 	s.formerClaims = formerClaims{config.Node, config.Logger, &s.denials.users}
 	s.draining, s.drain = context.WithCancel(context.Background())

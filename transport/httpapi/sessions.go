@@ -71,9 +71,9 @@ func listSessions(r *request) operation.Operation {
 	return r.ask(q)
 }
 
-func keepSessionAlive(r *request) operation.Operation {
+func (s *Server) keepSessionAlive(r *request) operation.Operation {
 	r.readOptional(new(struct{}))
-	k := &operation.Keepalive{IDs: []gate.SessionID{r.sessionArg()}, Single: true}
+	k := &operation.Keepalive{IDs: []gate.SessionID{r.sessionArg()}, Single: true, VotersVersion: s.voters.version()}
 	return operation.Operation{Client: r.who, Keepalive: k}
 }
 

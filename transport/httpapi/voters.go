@@ -3,7 +3,11 @@ package httpapi
 import (
 	"cmp"
 	"context"
+	"encoding/hex"
+	"fmt"
+	"hash/fnv"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -12,7 +16,7 @@ import (
 	"lockd/transport/httpapi/internal/operation"
 )
 
-// voterHandler tells clients where the voters are. Every client asks every few seconds, so it
+// voterHandler tells clients where the voters are. Clients in use ask every few seconds, so it
 // remembers what the other members have reported.
 type voterHandler struct {
 	node Node
@@ -36,31 +40,59 @@ func (h *voterHandler) voters(ctx context.Context) operation.Response {
 		return operation.Refusal(api.NewProblem(api.CodeNoLeader,
 			"this node knows no leader, so its list of voters may be old; ask another node"))
 	}
-	var ids []string
+	ids := h.voterIDs()
+	voters := listVoters(ids, h.clientURLs(ctx, ids))
+	voters.Self = h.self
+	return operation.Response{Status: http.StatusOK, Body: voters}
+}
+
+// version returns the version that voters would report, or "" if that would ask the members. The next client then
+// asks for the voters, which renews the knowledge for all others.
+func (h *voterHandler) version() string {
+	ids := h.voterIDs()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.isDue(ids) {
+		return ""
+	}
+	return listVoters(ids, h.urls).Version
+}
+
+func (h *voterHandler) voterIDs() (ids []string) {
 	for _, m := range h.node.ListMembers() {
 		if m.State == membership.Voter {
 			ids = append(ids, m.ID)
 		}
 	}
-	urls, voters := h.clientURLs(ctx, ids), api.Voters{Self: h.self, ClientURLs: []string{}}
+	return ids
+}
+
+func listVoters(ids []string, urls map[string]string) api.Voters {
+	voters, digest := api.Voters{ClientURLs: []string{}}, fnv.New64a()
 	for _, id := range ids {
 		if urls[id] != "" {
 			voters.ClientURLs = append(voters.ClientURLs, urls[id])
+			fmt.Fprintln(digest, urls[id])
 		}
 	}
-	return operation.Response{Status: http.StatusOK, Body: voters}
+	voters.Version = hex.EncodeToString(digest.Sum(nil))
+	return voters
 }
 
-// clientURLs returns the URLs of the members by id. It asks the members if its knowledge is old or
-// lacks one of ids. Other calls do not wait for that.
+// isDue reports whether the knowledge is old, or lacks one of ids. The caller must hold h.mu.
+func (h *voterHandler) isDue(ids []string) bool {
+	return time.Since(h.askedAt) >= voterURLsLast || slices.ContainsFunc(ids, func(id string) bool {
+		_, wasAsked := h.urls[id]
+		return !wasAsked
+	})
+}
+
+// clientURLs returns the URLs of the members by id. It asks the members if that isDue. Other calls do not wait for
+// that.
 func (h *voterHandler) clientURLs(ctx context.Context, ids []string) map[string]string {
 	h.mu.Lock()
-	former, isDue := h.urls, time.Since(h.askedAt) >= voterURLsLast
-	for _, id := range ids {
-		_, wasAsked := former[id]
-		isDue = isDue || !wasAsked
-	}
-	if !isDue || h.isAsking {
+	former := h.urls
+	if h.isAsking || !h.isDue(ids) {
 		h.mu.Unlock()
 		return former
 	}

@@ -19,6 +19,8 @@ type Keepalive struct {
 	Unknown []string
 	// Single means that the path names the session, instead of the body a list.
 	Single bool
+	// VotersVersion is for the response to a single one.
+	VotersVersion string
 }
 
 // keepAlive renews the sessions. It returns their leases with the response.
@@ -47,7 +49,7 @@ func (e *Executor) keepAlive(ctx context.Context, who *admission.Client, k *Keep
 		}
 	}
 	if k.Single {
-		return e.keptOne(who, leases[0]), leases
+		return e.keptOne(who, leases[0], k.VotersVersion), leases
 	}
 	kept := api.KeptAlive{Gone: k.Unknown}
 	for _, l := range leases {
@@ -64,7 +66,7 @@ func (e *Executor) keepAlive(ctx context.Context, who *admission.Client, k *Keep
 
 // keptOne returns the response to the keepalive of one session. A private session is the lease of one acquire, whose
 // work must stop if any of its locks is lost. The others are renewed all the same, until the caller releases them.
-func (e *Executor) keptOne(who *admission.Client, l cluster.Lease) Response {
+func (e *Executor) keptOne(who *admission.Client, l cluster.Lease, votersVersion string) Response {
 	switch {
 	case l.Refusal == gate.Forbidden:
 		return Refusal(problem.ForeignSession(who.User))
@@ -82,6 +84,7 @@ func (e *Executor) keptOne(who *admission.Client, l cluster.Lease) Response {
 	}
 	return Response{Status: http.StatusOK, Body: api.SessionKept{
 		ID: l.ID.String(), TTLMS: l.TTL.Milliseconds(), ExpiresInMS: l.Left.Milliseconds(), Lost: l.Lost,
+		VotersVersion: votersVersion,
 	}}
 }
 
