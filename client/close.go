@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 )
 
 // Close releases all locks like Guard.Release, and ends all goroutines of the client. The contexts of its
@@ -103,7 +104,7 @@ func (s *session) dropRequests(ctx context.Context) {
 
 // releaseGuards begins an unclaimed release of each guard that the program still has. The client must be closed.
 func (s *session) releaseGuards() {
-	if s.isJob() {
+	if s.isJob {
 		return // lockctl closes its client to give a lock back without an outcome
 	}
 	s.mu.Lock()
@@ -118,7 +119,7 @@ func (s *session) releaseGuards() {
 
 // reportOutcomes sends the releases of a closed client that carry a success or a failure.
 func (s *session) reportOutcomes(ctx context.Context) error {
-	if !errors.Is(context.Cause(s.ctx), ErrClosed) || s.isJob() {
+	if !errors.Is(context.Cause(s.ctx), ErrClosed) || s.isJob {
 		return nil
 	}
 	s.mu.Lock()
@@ -205,7 +206,7 @@ func renewAfterClose(sessions []*session) (stop func()) {
 	for _, s := range sessions {
 		renewing.Go(func() {
 			for pause := s.untilKeepalive(); sleep(ctx, pause) == nil; pause = s.pace / 10 {
-				_, err := s.c.doAfterClose(ctx, s.newKeepalive())
+				_, _, err := s.renew(ctx, func() time.Duration { return s.pace })
 				if errors.Is(err, ErrSessionNotFound) {
 					return
 				}

@@ -340,7 +340,7 @@ func (g *guardState) beginRelease(ctx context.Context, r report) (finish func())
 func (g *guardState) leaveHolds(outcome workOutcome) (unused []*hold, stopped []*stoppingHold) {
 	s := g.s
 	delete(s.guards, g)
-	s.jobHasEnded.Store(s.isOwn() && len(s.guards) == 0 && s.isJob())
+	s.jobHasEnded.Store(s.isOwn() && len(s.guards) == 0 && s.isJob)
 	for _, h := range g.holds {
 		h.guards--
 		h.outcome = outcome

@@ -103,10 +103,10 @@ func (c *Client) learnFrom(at *node) {
 	others := slices.DeleteFunc(c.Addrs(), func(addr string) bool { return slices.Contains(voters, addr) })
 	isNew := func(addr string) bool { return findNode(c.nodes.givenNodes(), addr) < 0 }
 	if spelledAs([]*node{at}, got.Self) != at.url || slices.ContainsFunc(voters, isNew) && c.hasProxy(others) {
-		c.nodes.learn(nil)
+		c.nodes.learn(nil, "")
 		return
 	}
-	c.nodes.learn(voters)
+	c.nodes.learn(voters, got.Version)
 	c.prefetch()
 	reached := len(c.nodes.givenNodes()) - len(others)
 	if len(others) > 0 && 2*reached < len(voters) && !c.learner.told.Swap(true) {
@@ -141,7 +141,7 @@ func (c *Client) hasProxy(addrs []string) bool {
 func (c *Client) askForVoters(addr string, timeout time.Duration) *api.Voters {
 	ctx, cancel := context.WithTimeout(c.ctx, timeout)
 	defer cancel()
-	response, err := c.wire.Do(ctx, addr, &wire.Request{Method: http.MethodGet, Path: "/v1/voters"})
+	response, err := c.wire.Do(ctx, addr, &wire.Request{Method: http.MethodGet, Path: "/v1/voters", Patient: true})
 	if err != nil || !isSuccess(response) {
 		return nil
 	}

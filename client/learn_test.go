@@ -53,14 +53,14 @@ func TestLearnedNodesComeAfterTheGivenOnesAndReplaceEachOther(t *testing.T) {
 		}
 		return at
 	}
-	n.learn([]string{"https://a", "https://b"})
+	n.learn([]string{"https://a", "https://b"}, "v")
 	n.answered(n.given[0], "https://b")
 	n.failed(want("a"), 0)
 	learned := want("b")
-	n.learn([]string{"https://a", "https://b", "https://c"})
+	n.learn([]string{"https://a", "https://b", "https://c"}, "v")
 	n.answered(learned, "https://c")
 	want("c")
-	n.learn([]string{"https://d"})
+	n.learn([]string{"https://d"}, "v")
 	n.answered(learned, "") // a late answer of a forgotten node
 	if want("d"); n.count() != 2 {
 		t.Errorf("%d nodes, want a and d", n.count())
@@ -70,13 +70,13 @@ func TestLearnedNodesComeAfterTheGivenOnesAndReplaceEachOther(t *testing.T) {
 func TestLearnedNodesAreForgottenOnceAnotherCAIsTrusted(t *testing.T) {
 	given, voters := []string{"https://a"}, []string{"https://a", "https://b"}
 	n := newNodes(given)
-	n.learn(voters)
+	n.learn(voters, "v")
 	n.setGiven(given, true)
 	if n.count() != 2 {
 		t.Errorf("%d nodes after a key rotation, want 2", n.count())
 	}
 	n.setGiven(given, false)
-	n.learn(voters)
+	n.learn(voters, "v")
 	if n.count() != 1 {
 		t.Errorf("%d nodes with another CA, want 1", n.count())
 	}

@@ -27,12 +27,19 @@ const (
 	// of a lease. A timer alone would stop while the machine is suspended.
 	minLeaseTick = 10 * time.Millisecond
 	maxLeaseTick = 250 * time.Millisecond
-	// minKeepaliveTimeout bounds one attempt of a keepalive from below.
-	minKeepaliveTimeout = 250 * time.Millisecond
-	// jobRetry is how soon a keepalive of lockctl asks again if no node responds.
-	jobRetry = 750 * time.Millisecond
-	// lastProbeAhead is how long before a job would be stopped its keepalive tries new connections once more.
-	lastProbeAhead = time.Second
+
+	// A race starts its next runner after dialTime if the last one has no connection yet, after firstTimeout if that
+	// was open already, and after handshakeTime if it is new. dialTime and handshakeTime double.
+	dialTime      = 750 * time.Millisecond
+	handshakeTime = 4500 * time.Millisecond
+	// The time left is divided by handshakeParts for the longest wait for a runner with a connection, and by pauseParts
+	// for any other wait. That shortens no wait below minRaceInterval.
+	handshakeParts  = 2
+	pauseParts      = 6
+	minRaceInterval = 250 * time.Millisecond
+	// resumeTime bounds one race of a waiting acquire. With a poll of hurryTime or less, it has no time for a race.
+	resumeTime = time.Minute
+	hurryTime  = 3 * time.Second
 
 	// lockPoll is how long a node may hold back its answer to a waiting request.
 	lockPoll = 10 * time.Second
@@ -68,11 +75,6 @@ const (
 	// probeInterval is how long a node has to show that it is alive before the client
 	// asks another one, too.
 	probeInterval = 200 * time.Millisecond
-	// maxPatience bounds how long a keepalive or a waiting acquire gives it instead: see bePatient. With only
-	// hurryTime left, they have no patience. maxHandshakePatience applies once a node has accepted the connection.
-	maxPatience          = 3 * time.Second
-	maxHandshakePatience = 4500 * time.Millisecond
-	hurryTime            = 3 * time.Second
 	// decisionTimeout is added for a command that cannot be repeated: a node may need
 	// that long to learn its outcome.
 	decisionTimeout = 15 * time.Second

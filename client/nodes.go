@@ -25,8 +25,9 @@ type nodes struct {
 	all []*node
 	// own is the node that the client uses until it fails.
 	own *node
-	// voters is how many voters the cluster has named, or zero.
-	voters int
+	// voters is how many voters the cluster has named, or zero. votersVersion is the version of that list, or "".
+	voters        int
+	votersVersion string
 	// named is the leader as the last response has spelled it, and leader its canonical URL.
 	named, leader string
 	traffic       traffic
@@ -100,7 +101,7 @@ func (n *nodes) setGiven(urls []string, mayLearn bool) {
 			lanes = append(lanes, at)
 		}
 	}
-	n.given, n.voters = given, 0
+	n.given, n.voters, n.votersVersion = given, 0, ""
 	n.arrange(lanes)
 }
 
@@ -121,7 +122,7 @@ func (n *nodes) majority() int {
 }
 
 // learn replaces the learned nodes with those of voters, which are canonical URLs, that were not given.
-func (n *nodes) learn(voters []string) {
+func (n *nodes) learn(voters []string, version string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.keepsToGiven {
@@ -144,7 +145,14 @@ func (n *nodes) learn(voters []string) {
 		}
 	}
 	n.arrange(others)
-	n.voters, n.prefetchAt = len(voters), time.Time{}
+	n.voters, n.votersVersion, n.prefetchAt = len(voters), version, time.Time{}
+}
+
+// hasLearned reports whether the learned nodes come from that version of the voters.
+func (n *nodes) hasLearned(version string) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return version != "" && version == n.votersVersion
 }
 
 // takePrefetch returns all nodes once in prefetchEvery, and after learn. Otherwise it returns nil.
@@ -246,16 +254,6 @@ func (at *node) isBetter(other *node, now time.Time) bool {
 	return !at.pausedUntil.After(now) && !at.avoidedUntil.After(now) && other.avoidedUntil.After(now)
 }
 
-// ownIfLeader returns the client's own node if at is the last known leader, and nil otherwise.
-func (n *nodes) ownIfLeader(at *node) *node {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if at.url != n.leader {
-		return nil
-	}
-	return n.own
-}
-
 // isAlive reports whether at has answered recently and has not failed since.
 func (n *nodes) isAlive(at *node) bool {
 	n.mu.Lock()
@@ -263,8 +261,8 @@ func (n *nodes) isAlive(at *node) bool {
 	return time.Since(at.lastSign) < aliveTime
 }
 
-// anyAlive returns a node that isAlive and is not in asked, or nil.
-func (n *nodes) anyAlive(asked []*node) *node {
+// pickOpen is pick, but prefers a node that isAlive, because the client has a connection to it. It ignores pauses.
+func (n *nodes) pickOpen(asked []*node) *node {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, at := range n.all {
@@ -272,7 +270,8 @@ func (n *nodes) anyAlive(asked []*node) *node {
 			return at
 		}
 	}
-	return nil
+	best, _ := n.best(n.own, asked)
+	return best
 }
 
 // responded records that at has answered a probe, and knows a leader.

@@ -102,7 +102,7 @@ func TestAFleetSpreadsOverTheNodesThatAreLeft(t *testing.T) {
 		var fleet, ofOneNode []*nodes
 		for range clients {
 			n := newNodes(urls[:1])
-			n.learn(urls)
+			n.learn(urls, "v")
 			fleet, ofOneNode = append(fleet, newNodes(urls)), append(ofOneNode, n)
 		}
 		want := func(fleet []*nodes, down string, percent int) {

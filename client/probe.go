@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"lockd/client/internal/wire"
-	"lockd/internal/joblease"
 )
 
 // probed is the result of probing a node.
@@ -18,50 +17,29 @@ type probed struct {
 	knowsLeader bool
 }
 
-// bePatient lets r spend a part of its poll, or of the rest of its lease, on one new connection before it makes
-// more. When a fleet reconnects, handshakes are what makes the nodes slow, and each further one makes them slower.
-func (r *call) bePatient() {
-	left := r.Poll
-	if r.leaseLeft != nil {
-		left = r.leaseLeft()
+// resumeNode is aliveNode for an acquire that has time to wait, and has lost its node together with many others. It
+// returns nil if it has found none within resumeTime.
+func (c *Client) resumeNode(ctx context.Context, first *node, r *call, failed *unansweredError) *node {
+	if c.nodes.isAlive(first) {
+		return first
 	}
-	now := time.Now()
-	r.patientUntil, r.handshakeUntil = now.Add(min((left-hurryTime)/2, maxPatience)), now
-	if left > hurryTime {
-		r.handshakeUntil = now.Add(min(left-hurryTime/2, maxHandshakePatience))
+	x := &race{
+		c: c, path: r.Path, failed: failed, maxPause: maxBackoff, mayWarn: !hasDeadline(ctx),
+		left: func() time.Duration { return 2 * r.Poll },
+		send: func(ctx context.Context, line *wire.Line, _ func()) (*wire.Response, error) { return line.Probe(ctx) },
+		judge: func(at *node, response *wire.Response, err error) outcome {
+			o := c.judgeProbe(ctx, at, response, err).outcome
+			o.final = o.err == nil // without a leader, the acquire waits there for the election
+			return o
+		},
 	}
-}
-
-func (r *call) spareTime() time.Duration { return time.Until(r.patientUntil) }
-
-// handshakeTime returns how much longer r waits for a node that has accepted its connection. Such a node is more
-// likely busy than hung, because another one has just failed. A single address may be a load balancer, though,
-// which leads to that same node.
-func (c *Client) handshakeTime(r *call) time.Duration {
-	if c.nodes.count() == 1 {
-		return r.spareTime()
+	limited, cancel := context.WithTimeout(ctx, resumeTime)
+	defer cancel()
+	won, err := x.run(limited, first)
+	if err != nil {
+		return nil
 	}
-	return time.Until(r.handshakeUntil)
-}
-
-// isPatient reports whether r should make no further connection while it waits for at.
-func (c *Client) isPatient(r *call, at *node) bool {
-	if r.spareTime() > 0 {
-		return true
-	}
-	return c.handshakeTime(r) > 0 && c.wire.AwaitsHandshake(at.route)
-}
-
-// connectedNode returns a node that a patient r may ask while it waits for at, or nil. A healthy follower also
-// fails when the leader hangs, so the client's own node gets another chance if the leader's handshake is late.
-func (c *Client) connectedNode(r *call, at *node, asked []*node) *node {
-	if alive := c.nodes.anyAlive(asked); alive != nil || r.spareTime() > 0 {
-		return alive
-	}
-	if own := c.nodes.ownIfLeader(at); !slices.Contains(asked, own) {
-		return own
-	}
-	return nil
+	return won.at
 }
 
 // aliveNode returns a node that answers at the moment. It asks the best one first, and
@@ -86,12 +64,7 @@ func (c *Client) aliveNode(ctx context.Context, first *node, request *call, fail
 	ask := func(at *node) {
 		asked = append(asked, at)
 		running++
-		if request.Urgent && joblease.IsMarked(ctx) {
-			last := request.lastProbe.Add(time.Duration(len(asked)-1) * probeInterval) // one node after the other
-			go func() { results <- c.probeRepeatedly(ctx, at, last) }()
-		} else {
-			go func() { results <- c.probe(ctx, at, request.Urgent, c.handshakeTime(request)) }()
-		}
+		go func() { results <- c.probe(ctx, at, request.Urgent) }()
 	}
 	askNext := func() bool {
 		next, pause := c.nodes.pick(asked)
@@ -109,11 +82,7 @@ func (c *Client) aliveNode(ctx context.Context, first *node, request *call, fail
 	for {
 		select {
 		case <-ticker.C:
-			if leaderless == nil && c.isPatient(request, first) {
-				if connected := c.connectedNode(request, first, asked); connected != nil {
-					ask(connected)
-				}
-			} else if !askNext() && leaderless != nil {
+			if !askNext() && leaderless != nil {
 				return leaderless
 			}
 		case r := <-results:
@@ -137,8 +106,8 @@ func (c *Client) aliveNode(ctx context.Context, first *node, request *call, fail
 }
 
 // probe asks a node for a sign of life.
-func (c *Client) probe(ctx context.Context, at *node, urgent bool, spare time.Duration) probed {
-	response, err := c.wire.Probe(ctx, at.route, urgent, spare)
+func (c *Client) probe(ctx context.Context, at *node, urgent bool) probed {
+	response, err := c.wire.Probe(ctx, at.route, urgent)
 	return c.judgeProbe(ctx, at, response, err)
 }
 

@@ -37,7 +37,7 @@ func TestAKeepaliveDoesNotTakeTurnsBetweenTwoNodesThatHang(t *testing.T) {
 	})
 }
 
-func TestAfterAnElectionAKeepaliveSkipsANodeThatStillKnowsNoLeader(t *testing.T) {
+func TestAfterAnElectionAKeepaliveGetsPastANodeThatStillKnowsNoLeader(t *testing.T) {
 	inBubble(t, func(t *testing.T, f *fake, c *Client, _ *bubbleClock) {
 		g := mustLock(t, c, "a")
 		elected := time.Now().Add(testTTL/3 + firstTimeout + time.Second)
@@ -52,7 +52,7 @@ func TestAfterAnElectionAKeepaliveSkipsANodeThatStillKnowsNoLeader(t *testing.T)
 			return re
 		})
 		time.Sleep(testTTL - time.Second)
-		if got := f.keepaliveNodes(); g.Err() != nil || slices.Contains(got, 1) {
+		if got := f.keepaliveNodes(); g.Err() != nil || !slices.Contains(got, 2) {
 			t.Errorf("the keepalive went to %v, and the guard has the error %v", got, g.Err())
 		}
 		f.react(nil)
@@ -60,17 +60,17 @@ func TestAfterAnElectionAKeepaliveSkipsANodeThatStillKnowsNoLeader(t *testing.T)
 }
 
 // clientWithDelays returns a client that begins at the first node. A connection to an address in delays
-// takes that long, and is counted in dials.
+// takes that long, and is counted in dials once it is made.
 func (f *fake) clientWithDelays(ttl time.Duration, delays map[string]time.Duration) (c *Client, dials *atomic.Int32) {
 	dials = new(atomic.Int32)
 	return f.client(newBubbleClock().Now, func(cfg *Config) {
 		cfg.TTL = ttl
 		cfg.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
 			if delay, ok := delays[addr]; ok {
-				dials.Add(1)
 				if err := sleep(ctx, delay); err != nil {
 					return nil, err
 				}
+				dials.Add(1)
 			}
 			return f.dial(ctx, network, addr)
 		}
@@ -245,7 +245,7 @@ func TestAHolderBehindALoadBalancerWaitsNoLongerForAHandshake(t *testing.T) {
 			}
 			return re
 		})
-		if least := leastLease(mustLock(t, c, "a")); least < usualLease-maxPatience-time.Second/2 {
+		if least := leastLease(mustLock(t, c, "a")); least < usualLease-3500*time.Millisecond {
 			t.Errorf("the lease fell to %v", least)
 		}
 	})

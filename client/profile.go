@@ -73,7 +73,7 @@ func (c *Client) nodeNamed(ctx context.Context, name string) (*node, error) {
 	results := make(chan identity, len(given))
 	for _, at := range given {
 		go func() {
-			response, err := c.wire.Probe(ctx, at.url, false, 0)
+			response, err := c.wire.Probe(ctx, at.url, false)
 			switch {
 			case err != nil:
 				results <- identity{at: at, err: unreachable(err)}

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,8 +17,6 @@ import (
 // call is one request, however many attempts it takes.
 type call struct {
 	wire.Request
-	// timeout bounds one attempt, in addition to Poll. Zero means requestTimeout.
-	timeout time.Duration
 	// maxPause bounds the pause between attempts. Zero means no bound.
 	maxPause time.Duration
 	// repeatable says that a second copy does no harm: the request is a read, or the
@@ -27,6 +24,8 @@ type call struct {
 	repeatable bool
 	// inSession marks a command whose context ends with its session, and so with the client.
 	inSession bool
+	// isRenewal marks the keepalive of a session of the client, whose response says whether the voters have changed.
+	isRenewal bool
 	// isCheck marks a POST that only reads.
 	isCheck bool
 	// onOverload is called before the attempt after a 429. It may be nil.
@@ -40,11 +39,8 @@ type call struct {
 	report []byte
 	// overdue, unless it is zero, is when an acquire that still waits fails with errOverdue.
 	overdue time.Time
-	// lastProbe is when the keepalive of a job tries new connections once more: see probeRepeatedly. It may be zero.
-	lastProbe time.Time
-	// leaseLeft is set for a keepalive that can be patient, and the two times by bePatient.
-	leaseLeft                    func() time.Duration
-	patientUntil, handshakeUntil time.Time
+	// isResuming says that the node of an acquire with a long poll may be gone: see resumeNode.
+	isResuming bool
 	// sent is set before each attempt, by the clock of the client, unless inSession is set.
 	sent time.Duration
 }
@@ -87,8 +83,8 @@ func (c *Client) do(ctx context.Context, r *call) (response *wire.Response, err 
 func (c *Client) doAfterClose(ctx context.Context, r *call) (*wire.Response, error) {
 	failed, warnAt := &unansweredError{}, time.Now().Add(warnAfter)
 	for attempts, overloads := 0, 0; ; {
-		if _, ends := ctx.Deadline(); !ends && time.Now().After(warnAt) {
-			c.warnNoNode(r)
+		if time.Now().After(warnAt) && !hasDeadline(ctx) {
+			c.warnNoNode(r.Path)
 		}
 		next, pause := c.nodes.pickFor(r)
 		// Nodes are also paused for refusing commands, and may well renew a session meanwhile.
@@ -98,7 +94,12 @@ func (c *Client) doAfterClose(ctx context.Context, r *call) (*wire.Response, err
 		if failed.cause = r.pause(ctx, pause); failed.cause != nil {
 			return nil, failed
 		}
-		at := c.aliveNode(ctx, next, r, &failed.nodes)
+		var at *node
+		if r.isResuming {
+			at = c.resumeNode(ctx, next, r, failed)
+		} else {
+			at = c.aliveNode(ctx, next, r, &failed.nodes)
+		}
 		if at == nil {
 			if failed.cause = c.givenUp(ctx, failed.nodes); failed.cause != nil {
 				return nil, failed
@@ -118,9 +119,7 @@ func (c *Client) doAfterClose(ctx context.Context, r *call) (*wire.Response, err
 			return nil, failed
 		}
 		o := c.judge(r, at, response, err)
-		if err != nil || response.Status == http.StatusAccepted || isShuttingDown(o.err) {
-			r.bePatient()
-		}
+		r.isResuming = r.Poll > hurryTime && (err != nil || response.Status == http.StatusAccepted || isShuttingDown(o.err))
 		if o.final {
 			return response, o.err
 		}
@@ -147,11 +146,16 @@ func (c *Client) doAfterClose(ctx context.Context, r *call) (*wire.Response, err
 	}
 }
 
+func hasDeadline(ctx context.Context) bool {
+	_, ends := ctx.Deadline()
+	return ends
+}
+
 // warnNoNode logs one line in warnEvery, however many calls wait.
-func (c *Client) warnNoNode(r *call) {
+func (c *Client) warnNoNode(path string) {
 	now, until := c.now(), c.quietUntil.Load()
 	if int64(now) >= until && c.quietUntil.CompareAndSwap(until, int64(now+warnEvery)) {
-		c.warn(joblease.LogNoNode, "path", r.Path, "nodes", c.Addrs())
+		c.warn(joblease.LogNoNode, "path", path, "nodes", c.Addrs())
 	}
 }
 
@@ -172,17 +176,14 @@ func (r *call) pause(ctx context.Context, d time.Duration) error {
 	if r.maxPause > 0 {
 		d = min(d, r.maxPause)
 	}
-	if r.Urgent && joblease.IsMarked(ctx) {
-		d = min(d, jobRetry)
-	}
 	return sleep(ctx, d)
 }
 
 // attempt sends r to one node. first shortens the timeout.
 func (c *Client) attempt(ctx context.Context, at *node, r *call, first bool) (*wire.Response, error) {
-	timeout := cmp.Or(r.timeout, requestTimeout)
+	timeout := requestTimeout
 	if first {
-		timeout = min(timeout, firstTimeout)
+		timeout = firstTimeout
 	}
 	if !r.repeatable {
 		timeout = requestTimeout + decisionTimeout
@@ -232,7 +233,9 @@ func (c *Client) judge(r *call, at *node, response *wire.Response, err error) ou
 	}
 	if isSuccess(response) {
 		c.nodes.answered(at, response.Leader)
-		c.learnSoon(at)
+		if !r.isRenewal {
+			c.learnSoon(at)
+		}
 		c.prefetch()
 		return outcome{final: true}
 	}

@@ -42,7 +42,9 @@ type session struct {
 	ttl, margin time.Duration
 	// pace is what all times derive from, except the length of the lease: the TTL, but maxPace at most. For lockctl,
 	// it is the TTL.
-	pace   time.Duration
+	pace time.Duration
+	// isJob says that lockctl has opened the session.
+	isJob  bool
 	seqs   seqs
 	window window
 	// opening is what the acquires send to open a session that is only reserved. It is nil once the session is
@@ -155,9 +157,8 @@ func (c *Client) openSession(ctx context.Context, ttl time.Duration, reserve boo
 		users: make(map[string]int),
 	}
 	s.margin, s.pace = c.config.margin(s.ttl), min(s.ttl, maxPace)
-	parent := context.Background()
 	if joblease.IsMarked(ctx) {
-		parent, s.pace = joblease.Mark(parent), s.ttl
+		s.isJob, s.pace = true, s.ttl
 		joblease.ReportSession(ctx, s.id)
 	}
 	if opened.Reserved {
@@ -165,22 +166,16 @@ func (c *Client) openSession(ctx context.Context, ttl time.Duration, reserve boo
 		s.opening.Store(&open)
 		r.sent = c.now() // its TTL begins later
 	} else if c.now()-r.sent >= s.pace/3 {
-		r = s.newKeepalive()
-		if _, err := fetch[api.SessionKept](ctx, c, r); err != nil {
+		renewing, stop := merge(ctx, c.ctx)
+		defer stop()
+		if _, r.sent, err = s.renew(renewing, func() time.Duration { return s.pace }); err != nil {
 			return nil, err
 		}
 	}
 	s.lastUsed, s.lastAwake = c.now(), c.now()
 	s.renewLease(r.sent)
-	s.ctx, s.cancel = context.WithCancelCause(parent)
+	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	return s, nil
-}
-
-// newKeepalive returns a keepalive whose attempts and pauses are short enough for the TTL.
-func (s *session) newKeepalive() *call {
-	r := newKeepalive(s.id)
-	r.timeout, r.maxPause = min(max(s.pace/4, minKeepaliveTimeout), requestTimeout), s.pace/10
-	return r
 }
 
 // command sends a command that the cluster applies exactly once, and waits until it is
@@ -239,51 +234,6 @@ func isTableRefusal(err error) bool {
 	return ok && (e.Problem.Status == http.StatusConflict || e.Problem.User != "")
 }
 
-// keepaliveLoop renews the lease each time that renewEvery has passed since the
-// last acknowledged keepalive was sent.
-func (s *session) keepaliveLoop() {
-	for failures := 0; ; {
-		pause := s.untilKeepalive()
-		if failures > 0 {
-			pause = min(backoff(failures), s.pace/10)
-		}
-		if sleep(s.ctx, pause) != nil {
-			return
-		}
-		r, mayBeReserved := s.newKeepalive(), s.opening.Load() != nil
-		r.lastProbe = time.Now().Add(s.leaseLeft() - lastProbeAhead)
-		if !s.isJob() {
-			r.leaseLeft = s.timeToRenew
-			r.bePatient()
-		}
-		kept, err := fetch[api.SessionKept](s.ctx, s.c, r)
-		switch isMissing := errors.Is(err, ErrSessionNotFound); {
-		case isMissing && (mayBeReserved && s.isAlive() || s.closing.Load()):
-			failures = 0
-			s.renewLease(r.sent) // its TTL has not begun, or the command that is under way finds it gone
-		case err == nil:
-			failures = 0
-			s.opening.Store(nil)
-			s.renewLease(r.sent)
-			s.reportLosses(kept.Lost)
-		case isMissing:
-			s.end(ErrSessionEnded)
-			return
-		case s.ctx.Err() == nil:
-			failures++
-			if errors.Is(err, ErrUnauthenticated) {
-				s.denial.Store(new(err))
-			}
-			s.c.warn(joblease.LogKeepaliveRefused, "session", s.id, "error", err)
-		}
-	}
-}
-
-// untilKeepalive returns how long it is until the next keepalive is due.
-func (s *session) untilKeepalive() time.Duration {
-	return s.leaseLeft() + s.margin - (s.ttl - s.renewEvery())
-}
-
 // renewLease records that a keepalive was acknowledged. The lease counts from before
 // it was sent (rule 8).
 func (s *session) renewLease(sent time.Duration) {
@@ -306,15 +256,6 @@ func (s *session) leaseLeft() time.Duration {
 // pacedLeft returns what leaseLeft would return if the TTL were s.pace.
 func (s *session) pacedLeft() time.Duration {
 	return s.leaseLeft() + s.margin - (s.ttl - s.pace) - s.c.config.margin(s.pace)
-}
-
-// timeToRenew returns the time that a keepalive plans with. It hurries as if the TTL were s.pace. If that has not
-// helped, it takes the rest of the lease, because haste only adds to the load of slow nodes.
-func (s *session) timeToRenew() time.Duration {
-	if left := s.pacedLeft(); left > 0 {
-		return left
-	}
-	return s.leaseLeft()
 }
 
 // expiryLoop ends the session when its lease is over, or when it is idle. Its ticks are a large part of what an idle

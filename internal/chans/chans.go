@@ -13,6 +13,14 @@ func TrySend[T any](c chan<- T, value T) {
 	}
 }
 
+// Send sends the value, unless ctx is done first.
+func Send[T any](ctx context.Context, c chan<- T, value T) {
+	select {
+	case c <- value:
+	case <-ctx.Done():
+	}
+}
+
 // Await receives from c and returns true, or returns false when ctx is done. If both are ready,
 // it may do either.
 func Await[T any](ctx context.Context, c <-chan T) bool {

@@ -51,7 +51,7 @@ func Margin(ttl, killAfter time.Duration) time.Duration {
 
 type contextKey struct{}
 
-// Mark returns a context that tells the Go client that a session or a keepalive is for a job.
+// Mark returns a context that tells the Go client that a session is for a job.
 func Mark(ctx context.Context) context.Context { return context.WithValue(ctx, contextKey{}, true) }
 
 // IsMarked reports whether ctx comes from Mark.

@@ -3,38 +3,45 @@ package wire
 import (
 	"context"
 	"net"
+	"net/http/httptrace"
 	"time"
 )
 
 type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
 
-type (
-	onConnectKey  struct{}
-	dialWithinKey struct{}
-)
-
-// OnConnect returns a context whose HTTP requests call connected when they have made a new connection, before its
-// handshake. connected must not block.
-func OnConnect(ctx context.Context, connected func()) context.Context {
-	return context.WithValue(ctx, onConnectKey{}, connected)
+// dialHooks let a request follow the making of its connection.
+type dialHooks struct {
+	connected func()
+	// abandoned is done if the request has ended before it had a connection.
+	abandoned context.Context
 }
 
-// DialWithin returns a context whose HTTP requests stop dialing when dialing is done. Otherwise net/http continues
-// the dial of a cancelled request, for a later one.
-func DialWithin(ctx, dialing context.Context) context.Context {
-	return context.WithValue(ctx, dialWithinKey{}, dialing)
+type dialHooksKey struct{}
+
+// withDialHooks returns a context whose HTTP request calls connected when it has made a new connection, before the
+// handshake. If the request is given up, it takes its dial or handshake with it. Otherwise net/http would continue
+// them for a later request.
+func withDialHooks(ctx context.Context, connected func()) context.Context {
+	abandoned, abandon := context.WithCancel(context.Background())
+	stop := context.AfterFunc(ctx, abandon)
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { stop() }})
+	return context.WithValue(ctx, dialHooksKey{}, dialHooks{connected, abandoned})
 }
 
-// withHooks makes dial obey OnConnect and DialWithin.
+// withHooks makes dial obey withDialHooks.
 func withHooks(dial dialFunc) dialFunc {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		connected, hasHook := ctx.Value(onConnectKey{}).(func())
-		if dialing, ok := ctx.Value(dialWithinKey{}).(context.Context); ok {
-			ctx = dialing
+		hooks, ok := ctx.Value(dialHooksKey{}).(dialHooks)
+		if !ok {
+			return dial(ctx, network, address)
 		}
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		defer context.AfterFunc(hooks.abandoned, cancel)()
 		conn, err := dial(ctx, network, address)
-		if err == nil && hasHook {
-			connected()
+		if err == nil {
+			context.AfterFunc(hooks.abandoned, func() { _ = conn.Close() }) // net/http may close it, too
+			hooks.connected()
 		}
 		return conn, err
 	}

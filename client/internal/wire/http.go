@@ -41,7 +41,7 @@ func New(config Config) *Transport {
 }
 
 // A pool is a set of connections. A reserved one lets a keepalive do without a new connection while waiting
-// requests use up all others, or all file descriptors.
+// requests use up all others, or all file descriptors. Streams are opened in it, too.
 type pool struct {
 	lane     int
 	reserved bool
@@ -72,16 +72,20 @@ func (t *Transport) httpClient(node string, reserved bool) *http.Client {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.pools[p] == nil {
-		t.pools[p] = t.newHTTPClient(lane)
+		t.pools[p] = t.newHTTPClient(p)
 	}
 	return t.pools[p]
 }
 
-func (t *Transport) newHTTPClient(lane int) *http.Client {
+func (t *Transport) newHTTPClient(p pool) *http.Client {
+	handshakeLimit := handshakeTimeout
+	if p.reserved {
+		handshakeLimit = reservedHandshakeTimeout
+	}
 	dial := t.config.DialContext
 	if dial == nil {
 		dial = func(ctx context.Context, network, address string) (net.Conn, error) {
-			return t.hosts.dial(ctx, network, address, lane)
+			return t.hosts.dial(ctx, network, address, p.lane)
 		}
 	}
 	// With HTTP/2, a long poll could delay other requests on the same connection.
@@ -93,7 +97,7 @@ func (t *Transport) newHTTPClient(lane int) *http.Client {
 			OnProxyConnectResponse: checkTunnel,
 			DialContext:            withHooks(withSockets(dial)),
 			TLSClientConfig:        t.config.TLS,
-			TLSHandshakeTimeout:    handshakeTimeout,
+			TLSHandshakeTimeout:    handshakeLimit,
 			Protocols:              protocols,
 			MaxIdleConnsPerHost:    maxIdleConns,
 			IdleConnTimeout:        idleTimeout,

@@ -66,7 +66,7 @@ func newLink(t *testing.T, hasTLS, plainHTTP bool) *link {
 	go func() { l.closed <- l.relay(relay, server.Listener.Addr().String()) }()
 	l.Transport = New(config)
 	t.Cleanup(l.Close)
-	for !plainHTTP && l.stream(t.Context(), l.node, 0) == nil {
+	for !plainHTTP && l.stream(t.Context(), l.node) == nil {
 	}
 	return l
 }
@@ -156,7 +156,7 @@ func TestOnlyAConnectionWithAnUnansweredCommandIsReset(t *testing.T) {
 
 func TestACancelledCommandLeavesAHealthyStreamAlone(t *testing.T) {
 	l := newLink(t, false, false)
-	s := l.stream(t.Context(), l.node, 0)
+	s := l.stream(t.Context(), l.node)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var other sync.WaitGroup
@@ -182,7 +182,7 @@ func TestACancelledCommandLeavesAHealthyStreamAlone(t *testing.T) {
 func TestTheNextCommandWaitsUntilASilentStreamIsReset(t *testing.T) {
 	t.Parallel()
 	l := newLink(t, false, false)
-	s := l.stream(t.Context(), l.node, 0)
+	s := l.stream(t.Context(), l.node)
 	l.abandon(t, true, true)
 	_, elsewhere := serve(t, streamHandler(nil))
 	command := &Request{Method: http.MethodPost, Path: "/v1/freezes/remove", NoLateCopy: true}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/http/httptrace"
 	"runtime"
 	"slices"
 	"strings"
@@ -21,20 +20,6 @@ import (
 	"lockd/internal/chans"
 )
 
-// streamSlot holds the stream to one node. Transport.mu guards it, except for isDialing.
-type streamSlot struct {
-	// stream is the last one that was opened, or nil.
-	stream *stream
-	// opened is closed when the present attempt to open a stream has ended. It is nil if
-	// there is none. patience is when requests stop waiting for it.
-	opened   chan struct{}
-	patience time.Time
-	// httpUntil is set when streams do not work.
-	httpUntil time.Time
-	// isDialing says that the present attempt waits for a TCP connection.
-	isDialing atomic.Bool
-}
-
 // errSilent says that the node did not answer a ping.
 var errSilent = errors.New("the node does not respond")
 
@@ -45,144 +30,6 @@ var errIdle = errors.New("idle")
 func fitsStream(path string) bool {
 	prefixes := []string{"/v1/keys", "/v1/locks", "/v1/sessions", "/v1/runs", "/v1/check", "/v1/can", "/v1/voters"}
 	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(path, prefix) })
-}
-
-// stream returns the open stream to the node. It returns nil if requests must go by HTTP:
-// because streams are turned off or do not work, or because opening one takes longer than both
-// streamPatience and spare.
-func (t *Transport) stream(ctx context.Context, node string, spare time.Duration) *stream {
-	if t.config.PlainHTTP {
-		return nil
-	}
-	token := t.recentToken()
-	t.mu.Lock()
-	slot := t.streams[node]
-	if slot == nil {
-		slot = &streamSlot{}
-		t.streams[node] = slot
-	}
-	if slot.stream != nil && slot.stream.token != token {
-		slot.stream = nil // its waiting requests move to the next stream with their next poll
-	}
-	if slot.opened == nil {
-		if s := slot.usable(); s != nil || time.Now().Before(slot.httpUntil) || t.ctx.Err() != nil {
-			t.mu.Unlock()
-			return s
-		}
-		if slot.stream != nil && errors.Is(context.Cause(slot.stream.ctx), errSilent) {
-			t.closeIdleConnections() // they may be silent, too
-		}
-		slot.opened, slot.patience = make(chan struct{}), time.Now().Add(streamPatience)
-		t.background.Go(func() { t.open(node, slot) })
-	}
-	opened, patience := slot.opened, slot.patience
-	t.mu.Unlock()
-
-	select {
-	case <-opened:
-	case <-time.After(max(time.Until(patience), spare)):
-	case <-ctx.Done():
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return slot.usable()
-}
-
-// usable returns the stream if it is open and has always answered in time. If a stream
-// answers pings but delivers too late, the slot turns to HTTP. The caller must hold Transport.mu.
-func (slot *streamSlot) usable() *stream {
-	s := slot.stream
-	switch {
-	case s == nil:
-		return nil
-	case s.late.Load():
-		slot.stream = nil // it ends by itself when its requests are answered
-		slot.httpUntil = time.Now().Add(streamRetryInterval)
-		return nil
-	case s.ctx.Err() != nil:
-		return nil
-	}
-	return s
-}
-
-// open opens a stream to the node, and ends the attempt in its slot.
-func (t *Transport) open(node string, slot *streamSlot) {
-	if t.config.BeforeStream != nil {
-		t.config.BeforeStream()
-	}
-	ctx, cancel := context.WithTimeout(t.ctx, streamOpenTimeout)
-	defer cancel()
-	slot.isDialing.Store(true)
-	s, err := t.openStream(OnConnect(ctx, func() { slot.isDialing.Store(false) }), node)
-	slot.isDialing.Store(false)
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	slot.stream = s
-	if errors.Is(err, errNoStream) {
-		slot.httpUntil = time.Now().Add(streamRetryInterval)
-	}
-	close(slot.opened)
-	slot.opened = nil
-}
-
-// AwaitsHandshake reports whether a stream to the node is being opened, and waits for CPU time here or there
-// rather than for a TCP connection.
-func (t *Transport) AwaitsHandshake(node string) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	slot := t.streams[node]
-	return slot != nil && slot.opened != nil && !slot.isDialing.Load()
-}
-
-// errNoStream says that the node, or a proxy before it, answers but does not support
-// streams.
-var errNoStream = errors.New("the node does not accept streams")
-
-// refusesStreams reports whether the response to a failed handshake, which may be nil, is a reason to
-// use HTTP for a while. A node that starts or stops will take streams as soon as it serves again.
-func refusesStreams(response *http.Response) bool {
-	if response == nil {
-		return false
-	}
-	fromNode := response.Header.Get(api.HeaderNode) != ""
-	return !fromNode || response.StatusCode != http.StatusServiceUnavailable
-}
-
-// openStream opens a stream and tries it out: some proxies accept a WebSocket and deliver its
-// messages late or never.
-func (t *Transport) openStream(ctx context.Context, node string) (*stream, error) {
-	token, began := t.recentToken(), time.Now()
-	options := &websocket.DialOptions{HTTPClient: t.httpClient(node, false), HTTPHeader: t.header(token)}
-	var resets *resetter
-	traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		GotConn: func(info httptrace.GotConnInfo) { resets = newResetter(info.Conn) },
-	})
-	conn, response, err := websocket.Dial(traced, httpURL(node)+"/v1/stream", options)
-	if err != nil {
-		if refusesStreams(response) || ctx.Err() != nil {
-			return nil, errNoStream
-		}
-		return nil, err
-	}
-	conn.SetReadLimit(maxResponseBytes)
-	s := newStream(t.ctx, conn, readHeader(response.StatusCode, response.Header), t.config.OnLoss)
-	s.token, s.resetter = token, resets
-	t.background.Go(func() {
-		s.readLoop()
-		if websocket.CloseStatus(context.Cause(s.ctx)) == websocket.StatusGoingAway && t.config.OnGoodbye != nil {
-			t.config.OnGoodbye(node)
-		}
-	})
-	t.background.Go(s.writeLoop)
-	t.background.Go(s.heartbeatLoop)
-	// Any answer will do. Nodes refuse this path on a stream at once.
-	ctx, cancel := context.WithTimeout(ctx, max(silenceTimeout, trialFactor*time.Since(began)))
-	defer cancel()
-	if _, err := s.do(ctx, &Request{Method: http.MethodGet, Path: "/livez"}); err != nil {
-		s.fail(err)
-		return nil, errNoStream
-	}
-	return s, nil
 }
 
 // stream is an open WebSocket to one node. It carries any number of requests at once:
@@ -197,6 +44,7 @@ type stream struct {
 	// greeting has the fields that all responses of the stream share.
 	greeting *Response
 	opened   time.Time // before the first request
+	opening  *opening
 	// ctx ends, with the reason as its cause, when the stream has failed.
 	ctx    context.Context
 	cancel context.CancelCauseFunc
@@ -212,9 +60,8 @@ type stream struct {
 	leader string
 	lastID uint64
 	queue  []api.StreamRequest
-	// pending has a channel for the answers to each open request. They are closed
-	// when the stream fails.
-	pending  map[uint64]chan *Response
+	// pending has the open requests.
+	pending  map[uint64]pendingRequest
 	lastUsed time.Time
 	// lastHeard is when the last message or pong came.
 	lastHeard time.Time
@@ -223,11 +70,18 @@ type stream struct {
 	isResting bool
 }
 
+type pendingRequest struct {
+	// answers is closed when the stream fails.
+	answers chan *Response
+	// isPatient is Request.Patient.
+	isPatient bool
+}
+
 // newStream returns a stream that ends with ctx.
 func newStream(ctx context.Context, conn *websocket.Conn, greeting *Response, onLoss func(*api.StreamLoss)) *stream {
 	s := &stream{
 		conn: conn, greeting: greeting, opened: time.Now(), onLoss: onLoss, leader: greeting.Leader,
-		enqueued: make(chan struct{}, 1), pending: make(map[uint64]chan *Response),
+		enqueued: make(chan struct{}, 1), pending: make(map[uint64]pendingRequest),
 		lastUsed: time.Now(), lastHeard: time.Now(), heartbeat: time.NewTimer(heartbeatTick),
 	}
 	s.ctx, s.cancel = context.WithCancelCause(ctx)
@@ -241,8 +95,8 @@ func newStream(ctx context.Context, conn *websocket.Conn, greeting *Response, on
 func (s *stream) fail(err error) {
 	s.mu.Lock()
 	s.cancel(err)
-	for id, answers := range s.pending {
-		close(answers)
+	for id, request := range s.pending {
+		close(request.answers)
 		delete(s.pending, id)
 	}
 	s.mu.Unlock()
@@ -283,7 +137,8 @@ func (s *stream) do(ctx context.Context, r *Request) (*Response, error) {
 		case <-ctx.Done():
 			s.abandon(id)
 			err := ctxError(ctx)
-			if queued == nil && errors.Is(err, context.DeadlineExceeded) && time.Since(began) > streamPatience {
+			isTimeout := errors.Is(err, context.DeadlineExceeded) && time.Since(began) > streamPatience
+			if isTimeout && queued == nil && !r.Patient {
 				s.noteTimeout()
 			}
 			if queued != nil {
@@ -297,14 +152,17 @@ func (s *stream) do(ctx context.Context, r *Request) (*Response, error) {
 // noteTimeout handles a request that has had no response. If nothing else has arrived lately either, not even a
 // pong, the connection is at fault, and a new stream may work.
 func (s *stream) noteTimeout() {
-	s.mu.Lock()
-	isSilent := time.Since(s.lastHeard) > pongTimeout
-	s.mu.Unlock()
-	if isSilent {
+	if s.isSilentSince(time.Now().Add(-pongTimeout)) {
 		s.fail(errSilent)
 	} else {
 		s.late.Store(true)
 	}
+}
+
+func (s *stream) isSilentSince(t time.Time) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !s.lastHeard.After(t)
 }
 
 // isCongested reports whether the node may read no further request until it has answered some.
@@ -363,13 +221,13 @@ func (s *stream) enqueue(r *Request) (uint64, <-chan *Response, error) {
 	if s.ctx.Err() != nil {
 		return 0, nil, context.Cause(s.ctx)
 	}
-	if s.isResting {
+	if s.isResting && !r.Patient {
 		s.isResting = false
 		s.heartbeat.Reset(heartbeatTick)
 	}
 	s.lastID++
 	answers := make(chan *Response, 2) // a 202 and the outcome
-	s.pending[s.lastID] = answers
+	s.pending[s.lastID] = pendingRequest{answers, r.Patient}
 	s.push(api.StreamRequest{ID: s.lastID, Method: r.Method, Path: r.Path, Body: r.Body})
 	return s.lastID, answers, nil
 }
@@ -477,9 +335,9 @@ func (s *stream) readMessage(ctx context.Context, buffer *readBuffer) error {
 			s.onLoss(m.Lost)
 		case m.Leader != nil:
 			s.leader = m.Leader.ClientURL
-		case s.pending[m.ID] != nil:
+		case s.pending[m.ID].answers != nil:
 			select {
-			case s.pending[m.ID] <- s.response(m):
+			case s.pending[m.ID].answers <- s.response(m):
 			default:
 				return fmt.Errorf("request %d has more than one outcome", m.ID)
 			}
@@ -492,14 +350,14 @@ func (s *stream) readMessage(ctx context.Context, buffer *readBuffer) error {
 }
 
 // heartbeatLoop closes the stream when the node stops responding, or after idleTimeout without
-// requests.
+// requests. It leaves a stream alone while only patient requests wait on it.
 func (s *stream) heartbeatLoop() {
 	for chans.Await(s.ctx, s.heartbeat.C) {
 		s.mu.Lock()
-		s.isResting = len(s.pending) == 0
+		s.isResting = !s.hasImpatientRequest()
 		unused, quiet, pause := time.Since(s.lastUsed), time.Since(s.lastHeard), heartbeatTick
-		idle := s.isResting && unused > idleTimeout
-		silent := quiet > restTimeout || quiet > silenceTimeout && !s.isResting
+		idle := len(s.pending) == 0 && unused > idleTimeout
+		silent := len(s.pending) == 0 && quiet > restTimeout || !s.isResting && quiet > silenceTimeout
 		if s.isResting {
 			pause = max(pause, min(restTimeout-quiet, idleTimeout-unused))
 		}
@@ -520,4 +378,14 @@ func (s *stream) heartbeatLoop() {
 			return
 		}
 	}
+}
+
+// hasImpatientRequest needs s.mu.
+func (s *stream) hasImpatientRequest() bool {
+	for _, request := range s.pending {
+		if !request.isPatient {
+			return true
+		}
+	}
+	return false
 }

@@ -39,7 +39,7 @@ func stalledNode(t *testing.T, posts chan<- string) (*Transport, string) {
 // streamNode returns a transport with an open stream to a node that responds with what respond returns.
 func streamNode(t *testing.T, respond func(api.StreamRequest) []api.StreamMessage) (*Transport, string) {
 	transport, node := serve(t, streamHandler(respond))
-	for transport.stream(t.Context(), node, 0) == nil {
+	for transport.stream(t.Context(), node) == nil {
 	}
 	return transport, node
 }
@@ -92,7 +92,7 @@ func TestOnlyAnUnavailableNodeIsAskedForAStreamAgainAtOnce(t *testing.T) {
 			w.WriteHeader(c.status)
 		})
 		for range 2 {
-			transport.stream(t.Context(), node, 0)
+			transport.stream(t.Context(), node)
 			transport.background.Wait()
 		}
 		if got := handshakes.Load(); got != c.handshakes {
@@ -175,7 +175,7 @@ func TestAProbeOfAnOpenStreamNeedsAnAnswer(t *testing.T) {
 	}
 	ctx, cancel = context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
-	if _, err := transport.Probe(ctx, node, false, 0); err == nil {
+	if _, err := transport.Probe(ctx, node, false); err == nil {
 		t.Error("a node that stands still passes the probe")
 	}
 	<-posts
@@ -185,7 +185,7 @@ func TestAStreamThatFallsSilentDuringARequestIsReplacedByAStream(t *testing.T) {
 	t.Parallel()
 	posts := make(chan string) // the node stands still at the first POST
 	transport, node := stalledNode(t, posts)
-	s := transport.stream(t.Context(), node, 0)
+	s := transport.stream(t.Context(), node)
 	s.mu.Lock()
 	s.lastHeard = time.Now().Add(100 * time.Millisecond) // the response to an earlier request
 	s.mu.Unlock()
@@ -210,7 +210,7 @@ func TestAProbeLearnsOfALeaderThatWasElectedAfterTheStreamOpened(t *testing.T) {
 		return append(messages, api.StreamMessage{ID: request.ID, Status: http.StatusForbidden})
 	})
 	leader.Store(&api.Leader{ClientURL: "http://n2", Term: 2})
-	response, err := transport.Probe(t.Context(), node, true, 0)
+	response, err := transport.Probe(t.Context(), node, true)
 	if err != nil || response.Status != http.StatusOK || response.Leader != "http://n2" {
 		t.Errorf("%+v, %v", response, err)
 	}
@@ -227,7 +227,7 @@ func TestAStreamReportsThatARequestIsQueued(t *testing.T) {
 	}
 }
 
-func TestAProbeWithTimeToSpareWaitsForTheStream(t *testing.T) {
+func TestALineWaitsForTheStream(t *testing.T) {
 	var isRefused atomic.Bool
 	transport, node := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/v1/stream" {
@@ -236,7 +236,10 @@ func TestAProbeWithTimeToSpareWaitsForTheStream(t *testing.T) {
 			w.WriteHeader(http.StatusTooManyRequests)
 		}
 	})
-	if _, err := transport.Probe(t.Context(), node, true, time.Minute); err != nil || !isRefused.Load() {
+	transport.hasStreamed = true
+	line := transport.NewLine(node, nil, func(bool) {})
+	defer line.Close(false)
+	if _, err := line.Probe(t.Context()); err != nil || !isRefused.Load() {
 		t.Errorf("the probe has overtaken the stream, or failed: %v", err)
 	}
 }
@@ -250,7 +253,8 @@ func TestAStreamOpensAtANodeThatIsSlowAtEverything(t *testing.T) {
 		<-time.After(silenceTimeout)
 		handler(w, r)
 	})
-	if transport.stream(t.Context(), node, time.Minute) == nil {
+	transport.stream(t.Context(), node)
+	if <-transport.streams[node].opening.done; transport.stream(t.Context(), node) == nil {
 		t.Error("the stream was given up")
 	}
 }
@@ -275,7 +279,7 @@ func TestAStreamIsPingedEachSecondOnlyWhileARequestIsPending(t *testing.T) {
 	t.Parallel()
 	posts := make(chan string, 1)
 	transport, node := stalledNode(t, posts)
-	s := transport.stream(t.Context(), node, 0)
+	s := transport.stream(t.Context(), node)
 	isPingedAfter := func(silence time.Duration) bool {
 		heard := time.Now().Add(-silence)
 		s.mu.Lock()

@@ -20,6 +20,8 @@ const (
 	// not wait that long. The next one uses the connection if it was made meanwhile.
 	dialTimeout      = 6 * time.Second
 	handshakeTimeout = 5 * time.Second
+	// reservedHandshakeTimeout applies to the connections of streams and keepalives, which outlast a busy node.
+	reservedHandshakeTimeout = 2 * time.Minute
 	// connectTimeout bounds the part of a dial after the lookup. It is no longer than a request waits, or the
 	// dials that an outage has left behind would all reach the nodes after it.
 	connectTimeout = 5 * time.Second
@@ -66,7 +68,7 @@ const (
 	// as a keepalive.
 	restTimeout = 10 * time.Second
 	// streamPatience is how long requests wait for a stream that is being opened. Then
-	// they go by HTTP. streamOpenTimeout bounds the opening itself.
+	// they go by HTTP. streamOpenTimeout bounds the opening itself, unless a Line waits for it.
 	streamPatience    = 250 * time.Millisecond
 	streamOpenTimeout = 5 * time.Second
 	// The first response on a stream may take trialFactor times as long as the handshake: a busy node is slow at both.
@@ -137,6 +139,8 @@ type Request struct {
 	Silence time.Duration
 	// Urgent is set for keepalives. They do not queue behind commands.
 	Urgent bool
+	// Patient says that a late response is no reason to give up the stream.
+	Patient bool
 	// Reserved makes a request that goes by HTTP use the connections of urgent requests.
 	Reserved bool
 	// NoLateCopy is set for a command that the cluster could apply again if it arrived late. If its connection
@@ -205,6 +209,8 @@ type Transport struct {
 	streams map[string]*streamSlot // by the URL of the node
 	routes  map[string]*route      // by HTTP; by the URL of the node
 	pools   map[pool]*http.Client
+	// hasStreamed says that a stream has worked, to whichever node.
+	hasStreamed bool
 	// unsettled contains a channel for each abandoned command that may still be on its way: see stream.settle.
 	unsettled map[chan struct{}]struct{}
 	// background counts the goroutines of streams and probes. It grows under mu and before Close only.
@@ -221,8 +227,13 @@ func (t *Transport) Do(ctx context.Context, node string, r *Request) (*Response,
 	}
 	var s *stream
 	if fitsStream(r.Path) && r.ClientID == "" {
-		s = t.stream(ctx, node, 0)
+		s = t.stream(ctx, node)
 	}
+	return t.send(ctx, node, s, r)
+}
+
+// send is Do over s, or by HTTP if that is nil.
+func (t *Transport) send(ctx context.Context, node string, s *stream, r *Request) (*Response, error) {
 	if r.Silence > 0 {
 		var stop func()
 		ctx, stop = t.watch(ctx, node, s, r)
@@ -270,11 +281,15 @@ func (t *Transport) doBoth(ctx context.Context, node string, s *stream, r *Reque
 	return response, err
 }
 
-// Probe finds out whether a node answers at the moment. urgent is that of the request that will follow, and spare
-// is how long that request can wait for a stream before a second connection is tried.
-func (t *Transport) Probe(ctx context.Context, node string, urgent bool, spare time.Duration) (*Response, error) {
+// Probe finds out whether a node answers at the moment. urgent is that of the request that will follow.
+func (t *Transport) Probe(ctx context.Context, node string, urgent bool) (*Response, error) {
 	asked := time.Now()
-	switch s := t.stream(ctx, node, spare); {
+	return t.probe(ctx, node, t.stream(ctx, node), urgent, asked)
+}
+
+// probe is Probe over s, or by HTTP if that is nil.
+func (t *Transport) probe(ctx context.Context, node string, s *stream, urgent bool, asked time.Time) (*Response, error) {
+	switch {
 	case s == nil:
 		return t.doHTTP(ctx, node, &Request{Method: http.MethodGet, Path: "/livez", Urgent: urgent})
 	case s.opened.After(asked): // the node has just answered
