@@ -2,6 +2,7 @@ package lockd
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"time"
 
@@ -17,6 +18,10 @@ type fleetClient struct {
 }
 
 func (c *installed) MemoryLimitMiB() int { return c.driver.MemoryMiB }
+
+func (c *installed) ClientAddress(node int) string {
+	return fmt.Sprintf("127.0.0.1:%d", c.port+portsPerNode*node)
+}
 
 // Site returns the argument for InstalledDriver.NewFleetClient.
 func (c *installed) Site() system.Site { return system.Site{Dir: c.dir, Port: c.port} }

@@ -37,6 +37,8 @@ type InstalledDriver struct {
 	Plain bool
 	// MemoryMiB is the GOMEMLIMIT of each node, unless it is zero.
 	MemoryMiB int
+	// Cores limits the CPU time of each node, unless it is zero.
+	Cores float64
 }
 
 // Name is "lockd".
@@ -105,7 +107,7 @@ func (c *installed) url(node int) string {
 	if c.driver.Plain {
 		scheme = "http"
 	}
-	return fmt.Sprintf("%s://127.0.0.1:%d", scheme, c.port+portsPerNode*node)
+	return scheme + "://" + c.ClientAddress(node)
 }
 
 func (c *installed) command(node int) process.Command {
@@ -127,7 +129,8 @@ func (c *installed) command(node int) process.Command {
 		args = slices.Concat([]string{"join"}, args, c.joinLines()[node-1][1:])
 	}
 	return process.Command{
-		Path: c.driver.Path, Args: args, Log: c.file(node, ".log"), Disk: c.disk, MemoryMiB: c.driver.MemoryMiB,
+		Path: c.driver.Path, Args: args, Log: c.file(node, ".log"), Disk: c.disk,
+		MemoryMiB: c.driver.MemoryMiB, Cores: c.driver.Cores,
 	}
 }
 

@@ -22,7 +22,7 @@ const (
 	maxRounds  = 100
 	maxTimeout = 6 * time.Hour
 	maxFsync   = time.Second
-	maxFleet   = 10_000
+	maxFleet   = 100_000
 )
 
 type options struct {
@@ -37,7 +37,7 @@ type options struct {
 // flagValues are flags that need further checks.
 type flagValues struct {
 	peers, workloads, clients, lockd, etcd string
-	seconds                                float64
+	seconds, cores                         float64
 	waiters, memoryMiB                     int
 	javaWarmUp                             time.Duration
 	quick                                  bool
@@ -73,6 +73,12 @@ func parse(ctx context.Context, args []string, stderr io.Writer) (*options, erro
 	flags.DurationVar(&c.FleetTTL, "fleet-ttl", c.FleetTTL,
 		"their `TTL`; the calm phase takes two TTLs, and each fault a little more than one")
 	flags.IntVar(&w.memoryMiB, "fleet-memory", 256, "GOMEMLIMIT of each node in F1 and F2, in `MiB`")
+	flags.Float64Var(&w.cores, "fleet-cpu", 0, "`cores` of each node in F1 and F2, such as 0.25 (root; default: no limit)")
+	flags.Func("fleet-faults", "`faults` of F1, of kill, silence, outage (root) and restart (default: all but outage)",
+		func(list string) error {
+			c.FleetFaults = strings.Split(list, ",")
+			return nil
+		})
 	flags.StringVar(&w.lockd, "lockd", "../../bin/lockd", "lockd `binary`")
 	flags.StringVar(&w.etcd, "etcd", "../../bin/peers/etcd", "etcd `binary`")
 	flags.StringVar(&w.lockctl, "lockctl", "", "lockctl `binary` (default: the one beside -lockd)")
@@ -137,6 +143,8 @@ func (o *options) validate(ctx context.Context, w *flagValues) error {
 		return fmt.Errorf("-fleet %d: 1 to %d", c.Fleet, maxFleet)
 	case c.FleetTTL < time.Second:
 		return fmt.Errorf("-fleet-ttl %v: at least 1s", c.FleetTTL)
+	case w.cores != 0 && !(w.cores >= 0.01):
+		return fmt.Errorf("-fleet-cpu %v: at least 0.01", w.cores)
 	case w.memoryMiB < 1:
 		return fmt.Errorf("-fleet-memory %d: at least 1 MiB", w.memoryMiB)
 	}

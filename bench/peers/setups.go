@@ -71,9 +71,9 @@ func setups(w *flagValues, chosen []workload.Workload) ([]setup, error) {
 		{zookeeper.Driver{Bare: true, WarmUp: w.javaWarmUp}, false, "zookeeper", []string{"W1s", "W3"}},
 		{redis.Driver{}, false, "redis", []string{"W1s", "W2", "W3", "W4", "W5", "W6"}},
 		{redis.Driver{Pipelined: true}, false, "redis", []string{"W1s"}},
-		{lockd.InstalledDriver{Path: w.lockd, Lockctl: w.lockctl, MemoryMiB: w.memoryMiB},
+		{lockd.InstalledDriver{Path: w.lockd, Lockctl: w.lockctl, MemoryMiB: w.memoryMiB, Cores: w.cores},
 			true, "lockd", []string{"F1", "F2"}},
-		{etcd.InstalledDriver{Path: w.etcd, Etcdctl: w.etcdctl, MemoryMiB: w.memoryMiB},
+		{etcd.InstalledDriver{Path: w.etcd, Etcdctl: w.etcdctl, MemoryMiB: w.memoryMiB, Cores: w.cores},
 			false, "etcd", []string{"F1", "F2"}},
 	}
 	all = slices.Concat(all, jobSetups(w), programSetups(w))

@@ -20,6 +20,8 @@ type Command struct {
 	Disk *SlowDisk
 	// MemoryMiB is the GOMEMLIMIT of the process, unless it is zero.
 	MemoryMiB int
+	// Cores limits its CPU time, unless it is zero. That needs root on Linux.
+	Cores float64
 }
 
 // A Process is safe for concurrent use.
@@ -63,10 +65,16 @@ func (p *Process) run(started chan<- error) {
 		}
 		defer detach()
 	}
-	err := p.cmd.Start()
-	if started <- err; err == nil {
-		_ = p.cmd.Wait() // the log says how it ended
+	if err := p.cmd.Start(); err != nil {
+		started <- err
+		return
 	}
+	remove, err := limitCPU(p.PID(), p.command.Cores)
+	defer remove()
+	if started <- err; err != nil {
+		_ = p.cmd.Process.Kill() // it may have exited
+	}
+	_ = p.cmd.Wait() // the log says how it ended
 }
 
 // Ended is closed when the process has ended.

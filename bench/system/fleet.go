@@ -11,6 +11,8 @@ type FleetService interface {
 	// NewFleetClient returns a client of all nodes that makes its own connections with dial, and
 	// renews a session with the given TTL. The caller closes it.
 	NewFleetClient(dial DialFunc, ttl time.Duration) (FleetClient, error)
+	// ClientAddress returns the host and port at which clients reach a node.
+	ClientAddress(node int) string
 	// MemoryLimitMiB returns the GOMEMLIMIT of each node.
 	MemoryLimitMiB() int
 	// PeakResident returns the most memory that a running node has had in RAM, in bytes.

@@ -17,7 +17,7 @@ import (
 func Fleets() []Workload {
 	return []Workload{
 		{"F1", "a fleet: separate Go clients hold one lock each, with TLS and one user, " +
-			"through a killed leader, a silent leader and a rolling restart", runFleet(true)},
+			"through the faults of -fleet-faults", runFleet(true)},
 		{"F2", "a calm fleet: F1 without the faults", runFleet(false)},
 	}
 }
@@ -30,6 +30,8 @@ type fleet struct {
 	// peak is the most memory that any node has had in RAM, in bytes.
 	peak    int64
 	metrics []report.Metric
+	// moved counts the clients that have had to move in the present fault.
+	moved int
 }
 
 // fleetPart is a holding.Child or a holding.Group.

@@ -4,61 +4,86 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+
+	"lockd/bench/internal/holding"
 )
 
-// measureFaults takes the fleet through the faults of F1, and records the locks that each one costs.
-// Each fault returns when all nodes are ready again.
+type fleetFault struct {
+	// flag is the name in Config.FleetFaults.
+	flag, name string
+	// run returns when all nodes are ready again, and each client knows of its loss.
+	run func(*fleet, context.Context) error
+}
+
+var fleetFaults = []fleetFault{
+	{"kill", "killed leader", (*fleet).killLeader},
+	{"silence", "silent leader", (*fleet).silenceLeader},
+	{"outage", "outage", (*fleet).cutOff},
+	{"restart", "rolling restart", (*fleet).restartInTurn},
+}
+
+func findFleetFault(flag string) (fleetFault, error) {
+	i := slices.IndexFunc(fleetFaults, func(fault fleetFault) bool { return fault.flag == flag })
+	if i < 0 {
+		return fleetFault{}, fmt.Errorf("there is no fault %q; there are kill, silence, outage and restart", flag)
+	}
+	return fleetFaults[i], nil
+}
+
+// measureFaults takes the fleet through the faults of F1, and records the locks and the connections that each one costs.
 func (f *fleet) measureFaults(ctx context.Context) error {
 	before, err := f.stats()
 	if err != nil {
 		return err
 	}
-	for _, fault := range []struct {
-		name string
-		run  func(context.Context) error
-	}{
-		{"killed leader", f.killLeader},
-		{"silent leader", f.silenceLeader},
-		{"rolling restart", f.restartInTurn},
-	} {
-		if err := fault.run(ctx); err != nil {
+	for _, flag := range f.FleetFaults {
+		fault, err := findFleetFault(flag)
+		if err != nil {
+			return err
+		}
+		f.moved = 0
+		if err := fault.run(f, ctx); err != nil {
 			return fmt.Errorf("%s: %w", fault.name, err)
 		}
 		after, err := f.stats()
 		if err != nil {
 			return err
 		}
+		made := after.Connections - before.Connections
+		f.Progress("%d clients had to move, and the fleet made %d connections; open: %v", f.moved, made, after.Open)
 		f.record("lost by "+fault.name, float64(after.Lost-before.Lost))
+		f.record("connections/move at "+fault.name, float64(made)/float64(max(f.moved, 1)))
 		before = after
 	}
 	return nil
 }
 
+// countMoves counts the clients that need a new connection if the node fails now.
+func (f *fleet) countMoves(node int) error {
+	stats, err := f.stats()
+	f.moved += stats.Only[f.service.ClientAddress(node)]
+	return err
+}
+
 // awaitLosses waits until a client that has not renewed its lease since the fault knows of its loss.
 func (f *fleet) awaitLosses(ctx context.Context) error { return sleep(ctx, f.FleetTTL+lossNoticeTime) }
 
-// killLeader also records the attempts to connect until the node is started again.
 func (f *fleet) killLeader(ctx context.Context) error {
 	leader, err := f.Service.Leader(ctx)
 	if err != nil {
 		return err
 	}
-	before, err := f.stats()
-	if err != nil {
-		return err
-	}
-	if err := f.kill(leader); err != nil {
+	if err := errors.Join(f.countMoves(leader), f.kill(leader)); err != nil {
 		return err
 	}
 	f.Progress("killed the leader, node %d", leader+1)
 	if err := f.awaitLosses(ctx); err != nil {
 		return err
 	}
-	after, err := f.stats()
-	if err != nil {
-		return err
-	}
-	f.record("dials/client after the kill", float64(after.Dials-before.Dials)/float64(f.Fleet))
 	return f.Service.Restart(ctx, leader)
 }
 
@@ -71,7 +96,7 @@ func (f *fleet) silenceLeader(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := service.Pause(leader); err != nil {
+	if err := errors.Join(f.countMoves(leader), service.Pause(leader)); err != nil {
 		return err
 	}
 	f.Progress("paused the leader, node %d", leader+1)
@@ -82,6 +107,36 @@ func (f *fleet) silenceLeader(ctx context.Context) error {
 		return err
 	}
 	return f.Service.Restart(ctx, leader)
+}
+
+// cutOff drops all packets from and to the clients for two thirds of their TTL. Each client counts as one that moves.
+func (f *fleet) cutOff(ctx context.Context) error {
+	outage, table := f.FleetTTL*2/3, fmt.Sprint("table ip lockd_bench_", os.Getpid())
+	err := nft(fmt.Sprintf(`%s {
+		chain input {
+			type filter hook input priority 0
+			ip saddr %[2]s drop
+			ip daddr %[2]s drop
+		}
+	}`, table, holding.Network))
+	if err != nil {
+		return err
+	}
+	f.Progress("cut off the clients for %v", outage)
+	f.moved = f.Fleet
+	if err := errors.Join(sleep(ctx, outage), nft("delete "+table)); err != nil {
+		return err
+	}
+	return f.awaitLosses(ctx)
+}
+
+func nft(script string) error {
+	cmd := exec.Command("nft", "-f", "-")
+	cmd.Stdin = strings.NewReader(script + "\n")
+	if output, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("nft, which needs root: %w: %s", err, output)
+	}
+	return nil
 }
 
 func (f *fleet) kill(node int) error {
@@ -98,7 +153,7 @@ func (f *fleet) restartInTurn(ctx context.Context) error {
 		if !ok {
 			return fmt.Errorf("stop a node: %w", errors.ErrUnsupported)
 		}
-		if err := f.readPeaks(); err != nil {
+		if err := errors.Join(f.readPeaks(), f.countMoves(i)); err != nil {
 			return err
 		}
 		f.Progress("stopping node %d", i+1)

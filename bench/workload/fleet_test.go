@@ -15,6 +15,8 @@ import (
 
 func (f *fake) MemoryLimitMiB() int { return 256 }
 
+func (f *fake) ClientAddress(node int) string { return fmt.Sprint("n", node) }
+
 // PeakResident is highest on the first leader.
 func (f *fake) PeakResident(node int) (int64, error) { return int64(3-node) << 20, nil }
 

@@ -84,6 +84,8 @@ type Config struct {
 	// Fleet is the number of clients that hold a lock in F1 and F2, and FleetTTL the TTL of their sessions.
 	Fleet    int
 	FleetTTL time.Duration
+	// FleetFaults are the faults of F1, in order.
+	FleetFaults []string
 	// Through are the nodes that the clients use.
 	Through Through
 	// Python is the interpreter of J2 and J4, and PythonPath the directory that contains lockd's package.
@@ -105,7 +107,7 @@ func DefaultConfig() Config {
 		Clients: []int{1, 16, 64, 256}, InFlight: []int{64, 1024}, Waiters: []int{16}, WarmUp: 500 * time.Millisecond, Duration: 3 * time.Second,
 		Held: 100_000, Large: 999_000, Expiries: 8, TTL: 2 * time.Second, Kills: 5, KillClients: 16,
 		Sessions: 10_000, SessionTTL: 30 * time.Second, Renew: 10 * time.Second,
-		Fleet: 1000, FleetTTL: client.DefaultTTL,
+		Fleet: 1000, FleetTTL: client.DefaultTTL, FleetFaults: []string{"kill", "silence", "restart"},
 		Through: AllNodes,
 	}
 }
@@ -127,6 +129,11 @@ func (c Config) Validate() error {
 	}
 	if c.Through != AllNodes && c.Through != LeaderOnly && c.Through != Followers {
 		return fmt.Errorf("nodes %q: want %s, %s or %s", c.Through, AllNodes, LeaderOnly, Followers)
+	}
+	for _, flag := range c.FleetFaults {
+		if _, err := findFleetFault(flag); err != nil {
+			return err
+		}
 	}
 	if c.Renew >= c.SessionTTL {
 		return fmt.Errorf("sessions with a TTL of %v expire if they are renewed every %v", c.SessionTTL, c.Renew)

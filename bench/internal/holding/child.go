@@ -88,6 +88,7 @@ func RunIfChild(drivers ...Driver) {
 		return
 	}
 	debug.SetGCPercent(childGCPercent)
+	debug.SetMemoryLimit(childMemory)
 	if err := serve(os.Args[2], drivers); !errors.Is(err, io.EOF) {
 		fmt.Fprintf(os.Stderr, "process %d of the fleet: %v\n", os.Getpid(), err)
 		os.Exit(1)

@@ -60,7 +60,8 @@ func TestAChildReportsItsCountsAndExitsWhenItsInputCloses(t *testing.T) {
 		stats, err = child.Stats()
 	}
 	open := map[string]int{listener.Addr().String(): 2}
-	if err != nil || stats.Lost != 1 || stats.Dials != 3 || !maps.Equal(stats.Open, open) {
+	if err != nil || stats.Lost != 1 || stats.Connections != 3 || !maps.Equal(stats.Open, open) ||
+		!maps.Equal(stats.Only, open) {
 		t.Errorf("%+v, %v; want 1 lost lock, 3 dials and the open connections %v", stats, err, open)
 	}
 	child.Close()

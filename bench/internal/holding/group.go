@@ -30,9 +30,10 @@ type Stats struct {
 	Started, Granted, Failed, Lost int
 	// FirstFailure is the error of the first client that gave up.
 	FirstFailure string
-	// Dials counts the attempts to connect, and Open the open connections by remote address.
-	Dials int
-	Open  map[string]int
+	// Connections counts those that were made so far.
+	Connections int
+	// Open counts the open connections by remote address, and Only the clients that have none to another address.
+	Open, Only map[string]int
 }
 
 // Add adds the counts of other.
@@ -42,9 +43,12 @@ func (s *Stats) Add(other Stats) {
 	s.Failed += other.Failed
 	s.Lost += other.Lost
 	s.FirstFailure = cmp.Or(s.FirstFailure, other.FirstFailure)
-	s.Dials += other.Dials
+	s.Connections += other.Connections
 	if s.Open == nil {
-		s.Open = make(map[string]int)
+		s.Open, s.Only = make(map[string]int), make(map[string]int)
+	}
+	for address, n := range other.Only {
+		s.Only[address] += n
 	}
 	for address, n := range other.Open {
 		s.Open[address] += n
@@ -57,9 +61,10 @@ type Group struct {
 	running sync.WaitGroup
 
 	mu      sync.Mutex
-	counts  Stats // without Lost and Open
+	counts  Stats // without Lost, Open and Only
 	holders []system.FleetClient
-	conns   []*net.TCPConn
+	// conns has the connections by the number of their client.
+	conns map[int][]*net.TCPConn
 	// err is a failure of the benchmark, which the figures would blame on the service.
 	err error
 }
@@ -69,10 +74,10 @@ func Start(ctx context.Context, config Config,
 	newClient func(system.DialFunc, time.Duration) (system.FleetClient, error),
 ) *Group {
 	ctx, cancel := context.WithCancel(ctx)
-	g := &Group{cancel: cancel}
+	g := &Group{cancel: cancel, conns: make(map[int][]*net.TCPConn)}
 	g.running.Go(func() {
 		for i := config.First; i < config.First+config.Count && ctx.Err() == nil; i++ {
-			client, err := newClient(g.dialFrom(1+i/clientsPerAddress), config.TTL)
+			client, err := newClient(g.dialerOf(i), config.TTL)
 			if err != nil {
 				g.locked(func() { g.err = err })
 				return
@@ -91,18 +96,21 @@ func (g *Group) locked(f func()) {
 	f()
 }
 
-// dialFrom returns a function that connects from the loopback address with the given number. It does
-// not wrap the connections, because a library may set options only on a net.TCPConn.
-func (g *Group) dialFrom(source int) system.DialFunc {
+// dialerOf returns a function that connects from a client's address in Network. It does not wrap the connections,
+// because a library may set options only on a net.TCPConn.
+func (g *Group) dialerOf(client int) system.DialFunc {
+	source := 1 + client/clientsPerAddress
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 1, byte(source>>8), byte(source))}}
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		g.locked(func() { g.counts.Dials++ })
 		conn, err := dialer.DialContext(ctx, network, address)
 		if errors.Is(err, syscall.EMFILE) {
 			g.locked(func() { g.err = fmt.Errorf("raise 'ulimit -n' or use fewer clients: %w", err) })
 		}
 		if tcp, ok := conn.(*net.TCPConn); ok {
-			g.locked(func() { g.conns = append(g.conns, tcp) })
+			g.locked(func() {
+				g.counts.Connections++
+				g.conns[client] = append(g.conns[client], tcp)
+			})
 		}
 		return conn, err
 	}
@@ -137,10 +145,17 @@ func (g *Group) Stats() (Stats, error) {
 			stats.Lost++
 		}
 	}
-	g.conns = slices.DeleteFunc(g.conns, isClosed)
-	stats.Open = make(map[string]int)
-	for _, conn := range g.conns {
-		stats.Open[conn.RemoteAddr().String()]++
+	stats.Open, stats.Only = make(map[string]int), make(map[string]int)
+	for client, conns := range g.conns {
+		g.conns[client] = slices.DeleteFunc(conns, isClosed)
+		var addresses []string
+		for _, conn := range g.conns[client] {
+			addresses = append(addresses, conn.RemoteAddr().String())
+			stats.Open[conn.RemoteAddr().String()]++
+		}
+		if len(slices.Compact(addresses)) == 1 {
+			stats.Only[addresses[0]]++
+		}
 	}
 	return stats, g.err
 }

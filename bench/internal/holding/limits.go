@@ -2,6 +2,9 @@ package holding
 
 import "time"
 
+// Network contains the source addresses of all clients.
+const Network = "127.1.0.0/16"
+
 const (
 	// clientsPerAddress is the number of clients that share a source address.
 	clientsPerAddress = 4
@@ -10,4 +13,6 @@ const (
 	// childGCPercent is generous, because a child stands for many machines. Its garbage collections
 	// would otherwise take CPU time from the nodes.
 	childGCPercent = 400
+	// childMemory bounds that generosity, so that ten children fit on one machine.
+	childMemory = 900 << 20
 )

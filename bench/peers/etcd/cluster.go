@@ -89,6 +89,8 @@ type cluster struct {
 	tls       *tls.Config
 	disk      *process.SlowDisk
 	memoryMiB int
+	// cores limits the CPU time of each node, unless it is zero.
+	cores float64
 	// control asks for health and leadership.
 	control *clientv3.Client
 
@@ -131,7 +133,7 @@ func (c *cluster) command(node int) process.Command {
 			"--heartbeat-interval=100", "--election-timeout=500",
 			fmt.Sprintf("--quota-backend-bytes=%d", int64(quotaBytes)), "--log-level=warn",
 		},
-		Log: filepath.Join(c.dir, name+".log"), Disk: c.disk, MemoryMiB: c.memoryMiB,
+		Log: filepath.Join(c.dir, name+".log"), Disk: c.disk, MemoryMiB: c.memoryMiB, Cores: c.cores,
 	}
 	if c.tls != nil {
 		command.Args = append(command.Args, tlsArgs(c.dir)...)

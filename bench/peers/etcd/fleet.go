@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"net"
 	"os"
 	"time"
@@ -24,6 +25,10 @@ type fleetClient struct {
 }
 
 func (c *installed) MemoryLimitMiB() int { return c.memoryMiB }
+
+func (c *installed) ClientAddress(node int) string {
+	return fmt.Sprintf("127.0.0.1:%d", c.port+portsPerNode*node)
+}
 
 // Site returns the argument for InstalledDriver.NewFleetClient.
 func (c *installed) Site() system.Site { return system.Site{Dir: c.dir, Port: c.port} }

@@ -28,6 +28,8 @@ type InstalledDriver struct {
 	Plain bool
 	// MemoryMiB is the GOMEMLIMIT of each node, unless it is zero.
 	MemoryMiB int
+	// Cores limits the CPU time of each node, unless it is zero.
+	Cores float64
 }
 
 // Name is "etcd".
@@ -51,7 +53,7 @@ type installed struct {
 // Start returns when all servers are healthy and require a user.
 func (d InstalledDriver) Start(ctx context.Context, site system.Site) (system.Service, error) {
 	disk, slowDown := process.NewSlowDisk(d.Fsync)
-	c := &cluster{driver: Driver{Path: d.Path}, disk: disk, memoryMiB: d.MemoryMiB}
+	c := &cluster{driver: Driver{Path: d.Path}, disk: disk, memoryMiB: d.MemoryMiB, cores: d.Cores}
 	start := c.startWithUser
 	if d.Plain {
 		start = c.start
