@@ -118,6 +118,14 @@ func (x *race) pause(first time.Duration, times int) time.Duration {
 
 // start adds a runner.
 func (x *race) start(ctx context.Context, at *node) {
+	dialing := 0
+	x.stop(func(other *runner) bool { // the first dial may only be slow, and the new one replaces the others
+		if other.at != at || other.isConnected {
+			return false
+		}
+		dialing++
+		return dialing > 1
+	}, false)
 	r := &runner{at: at}
 	r.ctx, r.cancel = context.WithCancel(ctx)
 	var beside []*wire.Line

@@ -54,7 +54,7 @@ const (
 	// clientsPerPart is the number of a fleet's clients in one process. While they start, their counts
 	// are read every joinPoll.
 	clientsPerPart = 2000
-	joinPoll       = 200 * time.Millisecond
+	joinPoll       = time.Second
 	// The cycling client of a fleet waits for cyclePause after each cycle, so that it adds little load.
 	cyclePause = 50 * time.Millisecond
 	// lossNoticeTime is how long a client may take to notice that its lease has expired. etcd's client

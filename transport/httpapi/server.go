@@ -3,6 +3,7 @@ package httpapi
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"log"
 	"net"
 	"net/http"
@@ -126,6 +127,11 @@ func (s *Server) HTTPServer() *http.Server {
 // Listener returns l for the http.Server that HTTPServer returns. It limits the connections of
 // clients. Put TLS, if any, around the returned listener.
 func (s *Server) Listener(l net.Listener) net.Listener { return s.limits.Listener(l, false) }
+
+// SkipAbandoned is for the GetConfigForClient of that TLS. It spares the node the handshakes of clients that have left.
+func SkipAbandoned(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+	return admission.SkipAbandoned(hello)
+}
 
 // LocalListener is Listener for the Unix socket Config.Socket. Its clients may do what others may
 // not, so l must accept connections of this machine's administrators only.

@@ -11,6 +11,7 @@ import (
 	"lockd/cmd/lockd/internal/config"
 	"lockd/internal/clusterkey"
 	"lockd/internal/hostname"
+	"lockd/transport/httpapi"
 )
 
 // loopbackHosts are hosts of each node.
@@ -33,6 +34,7 @@ func newClientTLS(port *config.ClientPort, files *Certificate, clusterKeys func(
 func (c *clientTLS) listener(inner net.Listener) net.Listener {
 	return tls.NewListener(inner, &tls.Config{
 		MinVersion: tls.VersionTLS12, NextProtos: []string{"h2", "http/1.1"},
+		GetConfigForClient: httpapi.SkipAbandoned,
 		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 			return c.certificateFor(hostname.Canonical(hello.ServerName))
 		},

@@ -230,16 +230,6 @@ func (c *clientConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// awaitHandshake waits in the line of new connections. That is the node's delay, so it does not count against the time
-// that the client has for its handshake or its first header.
-func (c *clientConn) awaitHandshake() {
-	began := c.all.now()
-	c.all.handshakes.Wait(c.account)
-	if deadline, waited := c.nearDeadline.Load(), c.all.now()-began; deadline != 0 {
-		_ = c.Conn.SetDeadline(c.all.began.Add(time.Duration(deadline + waited))) // it fails only if c is closed
-	}
-}
-
 // Write implements net.Conn.
 func (c *clientConn) Write(b []byte) (int, error) {
 	c.all.turns.Yield(c.account)
