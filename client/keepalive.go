@@ -58,7 +58,7 @@ func (s *session) renew(ctx context.Context, left func() time.Duration) (_ *api.
 	defer c.noteConnected()
 	x := &race{
 		c: c, path: r.Path, mayWarn: !hasDeadline(ctx), left: left, failed: new(unansweredError),
-		maxPause: s.renewEvery() * 3 / 4,
+		minWait: max(s.ttl/30, minRaceWait), maxPause: s.renewEvery() * 3 / 4,
 		send: func(ctx context.Context, line *wire.Line, sending func()) (*wire.Response, error) {
 			return line.Do(ctx, r.Request, sending)
 		},

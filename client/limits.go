@@ -33,10 +33,10 @@ const (
 	dialTime      = 750 * time.Millisecond
 	handshakeTime = 4500 * time.Millisecond
 	// The time left is divided by handshakeParts for the longest wait for a runner with a connection, and by pauseParts
-	// for any other wait. That shortens no wait below minRaceInterval.
-	handshakeParts  = 2
-	pauseParts      = 6
-	minRaceInterval = 250 * time.Millisecond
+	// for any other wait. minRaceWait bounds race.minWait from below.
+	handshakeParts = 2
+	pauseParts     = 6
+	minRaceWait    = 250 * time.Millisecond
 	// resumeTime bounds one race of a waiting acquire. With a poll of hurryTime or less, it has no time for a race.
 	resumeTime = time.Minute
 	hurryTime  = 3 * time.Second

@@ -25,8 +25,10 @@ type race struct {
 	send func(ctx context.Context, line *wire.Line, sending func()) (*wire.Response, error)
 	// judge returns the outcome of send, and records how the node did.
 	judge func(at *node, response *wire.Response, err error) outcome
-	// left returns how long the request is still of use.
-	left func() time.Duration
+	// left returns how long the request is still of use. That shortens no wait below minWait, or the clients that are
+	// about to fail would drag down the others.
+	left    func() time.Duration
+	minWait time.Duration
 	// maxPause bounds the waits after which no new handshake begins.
 	maxPause time.Duration
 	// failed collects what was wrong with the nodes.
@@ -108,7 +110,7 @@ func (x *race) run(ctx context.Context, first *node) (finish, error) {
 
 // doubled returns first doubled that many times, but no more than that part of the time left.
 func (x *race) doubled(first time.Duration, times int, parts time.Duration) time.Duration {
-	return min(first<<min(times, 16), max(x.left()/parts, minRaceInterval))
+	return min(first<<min(times, 16), max(x.left()/parts, x.minWait))
 }
 
 // pause returns the wait before a step that costs the nodes next to nothing.
@@ -119,12 +121,11 @@ func (x *race) pause(first time.Duration, times int) time.Duration {
 // start adds a runner.
 func (x *race) start(ctx context.Context, at *node) {
 	dialing := 0
-	x.stop(func(other *runner) bool { // the first dial may only be slow, and the new one replaces the others
-		if other.at != at || other.isConnected {
-			return false
+	x.stop(func(other *runner) bool { // the oldest dial may only be slow, and the new one replaces any other
+		if !other.isConnected {
+			dialing++
 		}
-		dialing++
-		return dialing > 1
+		return !other.isConnected && dialing > 1
 	}, false)
 	r := &runner{at: at}
 	r.ctx, r.cancel = context.WithCancel(ctx)

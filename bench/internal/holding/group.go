@@ -100,7 +100,9 @@ func (g *Group) locked(f func()) {
 // because a library may set options only on a net.TCPConn.
 func (g *Group) dialerOf(client int) system.DialFunc {
 	source := 1 + client/clientsPerAddress
-	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 1, byte(source>>8), byte(source))}}
+	dialer := net.Dialer{
+		Timeout: dialTimeout, LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 1, byte(source>>8), byte(source))},
+	}
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dialer.DialContext(ctx, network, address)
 		if errors.Is(err, syscall.EMFILE) {

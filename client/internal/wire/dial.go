@@ -39,11 +39,15 @@ func withHooks(dial dialFunc) dialFunc {
 		defer cancel()
 		defer context.AfterFunc(hooks.abandoned, cancel)()
 		conn, err := dial(ctx, network, address)
-		if err == nil {
-			context.AfterFunc(hooks.abandoned, func() { _ = conn.Close() }) // net/http may close it, too
-			hooks.connected()
+		if err != nil {
+			return nil, err
 		}
-		return conn, err
+		context.AfterFunc(hooks.abandoned, func() { _ = conn.Close() }) // net/http may close it, too
+		hooks.connected()
+		if err := hooks.abandoned.Err(); err != nil {
+			return nil, err
+		}
+		return conn, nil
 	}
 }
 

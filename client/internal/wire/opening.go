@@ -132,9 +132,6 @@ func (t *Transport) beginOpening(node string, slot *streamSlot) {
 	slot.opening = o
 	t.background.Go(func() {
 		defer cancel(nil)
-		if t.config.BeforeStream != nil {
-			t.config.BeforeStream()
-		}
 		s, err := t.openStream(ctx, node, o)
 		t.mu.Lock()
 		defer t.mu.Unlock()
@@ -181,7 +178,12 @@ func (t *Transport) openStream(ctx context.Context, node string, o *opening) (*s
 	options := &websocket.DialOptions{HTTPClient: t.httpClient(node, true), HTTPHeader: t.header(token)}
 	var resets *resetter
 	connected := sync.OnceFunc(func() { close(o.connected) })
-	traced := httptrace.WithClientTrace(withDialHooks(ctx, connected), &httptrace.ClientTrace{
+	dialed := func() {
+		if connected(); t.config.BeforeStream != nil {
+			t.config.BeforeStream()
+		}
+	}
+	traced := httptrace.WithClientTrace(withDialHooks(ctx, dialed), &httptrace.ClientTrace{
 		GotConn: func(info httptrace.GotConnInfo) {
 			resets = newResetter(info.Conn)
 			connected()

@@ -103,7 +103,7 @@ type Config struct {
 	Token func() (string, error)
 	// BeforeHTTP is called before each request that may need a new connection. It may call SetTLS, and may be nil.
 	BeforeHTTP func()
-	// BeforeStream is called before a stream is opened. It may wait, and may be nil.
+	// BeforeStream is called before the handshake of a new connection for a stream. It may wait, and may be nil.
 	BeforeStream func()
 	// TLS may be nil.
 	TLS *tls.Config
