@@ -3029,6 +3029,7 @@ components:
       properties:
         alive: {type: array, items: {$ref: '#/components/schemas/Alive'}}
         gone: {type: array, items: {type: string}}
+        voters_version: {type: string, description: As in the response for a single session}
     Session:
       type: object
       required: [id, ttl_ms, lock_delay_ms, private, opened_at, holds, requests, lost, client]

@@ -28,7 +28,7 @@ type SessionKept struct {
 	ExpiresInMS int64  `json:"expires_in_ms"`
 	// Lost is how many holds of the session were broken or moved to another session so far.
 	Lost uint64 `json:"lost"`
-	// VotersVersion is the present Voters.Version, or empty if the node would have to ask the other members for it.
+	// VotersVersion is the present Voters.Version, or empty if the node does not know it.
 	VotersVersion string `json:"voters_version,omitzero"`
 }
 
@@ -49,6 +49,8 @@ type Alive struct {
 type KeptAlive struct {
 	Alive []Alive  `json:"alive"`
 	Gone  []string `json:"gone"`
+	// VotersVersion is as in SessionKept.
+	VotersVersion string `json:"voters_version,omitzero"`
 }
 
 // SessionState is one session: the answer to GET /v1/sessions/{id}.

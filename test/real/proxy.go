@@ -19,7 +19,9 @@ type Proxy struct {
 	listener net.Listener
 	target   string
 	// delay and jitter apply to every chunk, in both directions.
-	delay, jitter               atomic.Int64
+	delay, jitter atomic.Int64
+	// handshake is added for each new connection.
+	handshake                   atomic.Int64
 	stalled, dropping, refusing atomic.Bool
 	// open contains both ends of every connection, as keys of the type *net.TCPConn.
 	open sync.Map
@@ -84,6 +86,9 @@ func (p *Proxy) Delay(delay, jitter time.Duration) {
 	p.jitter.Store(int64(jitter))
 }
 
+// DelayHandshakes holds back each new connection for d, as a node does that is busy with those of a fleet.
+func (p *Proxy) DelayHandshakes(d time.Duration) { p.handshake.Store(int64(d)) }
+
 // Stall holds back everything after the next byte of each connection, until Stall(false).
 func (p *Proxy) Stall(stalled bool) { p.stalled.Store(stalled) }
 
@@ -131,7 +136,7 @@ func (p *Proxy) serve(near net.Conn) {
 	if p.refusing.Load() {
 		return
 	}
-	Pause(p.ctx, 2*time.Duration(p.delay.Load()))
+	Pause(p.ctx, time.Duration(2*p.delay.Load()+p.handshake.Load()))
 	far, err := new(net.Dialer).DialContext(p.ctx, "tcp", p.target)
 	if err != nil {
 		return

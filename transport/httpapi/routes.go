@@ -52,7 +52,7 @@ func (s *Server) lockRoutes() []route {
 		{"DELETE /v1/runs/{run_id}", owner, releaseRun, nil, []string{"session"}},
 		{"POST /v1/sessions", mayLock, openSession, nil, nil},
 		{"GET /v1/sessions", mayRead, listSessions, nil, page},
-		{"POST /v1/sessions/keepalive", owner, keepSessionsAlive, nil, nil},
+		{"POST /v1/sessions/keepalive", owner, s.keepSessionsAlive, nil, nil},
 		{"POST /v1/sessions/{id}/keepalive", owner, s.keepSessionAlive, nil, nil},
 		{"GET /v1/sessions/{id}", mayRead, getSession, nil, read},
 		{"DELETE /v1/sessions/{id}", owner, closeSession, nil, nil},

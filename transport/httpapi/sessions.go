@@ -77,7 +77,7 @@ func (s *Server) keepSessionAlive(r *request) operation.Operation {
 	return operation.Operation{Client: r.who, Keepalive: k}
 }
 
-func keepSessionsAlive(r *request) operation.Operation {
+func (s *Server) keepSessionsAlive(r *request) operation.Operation {
 	var b api.KeepAlive
 	r.read(&b)
 	switch {
@@ -86,7 +86,7 @@ func keepSessionsAlive(r *request) operation.Operation {
 	case len(b.IDs) > api.MaxKeepalives:
 		r.refuseField("ids", fmt.Sprintf("has more than %d entries; split the request", api.MaxKeepalives))
 	}
-	k := &operation.Keepalive{IDs: make([]gate.SessionID, 0, len(b.IDs))}
+	k := &operation.Keepalive{IDs: make([]gate.SessionID, 0, len(b.IDs)), VotersVersion: s.voters.version()}
 	for _, text := range b.IDs {
 		if id, ok := gate.ParseSessionID(text); ok {
 			k.IDs = append(k.IDs, id)

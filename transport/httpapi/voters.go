@@ -46,14 +46,17 @@ func (h *voterHandler) voters(ctx context.Context) operation.Response {
 	return operation.Response{Status: http.StatusOK, Body: voters}
 }
 
-// version returns the version that voters would report, or "" if that would ask the members. The next client then
-// asks for the voters, which renews the knowledge for all others.
+// version returns the version of the voters as far as the node knows them, or "" if it knows too little. It renews old
+// knowledge in the background, but only once a client has wanted it.
 func (h *voterHandler) version() string {
 	ids := h.voterIDs()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.isDue(ids) {
+	if h.lacksAny(ids) {
 		return ""
+	}
+	if h.beginAsking(ids) {
+		go h.ask(context.Background())
 	}
 	return listVoters(ids, h.urls).Version
 }
@@ -79,35 +82,46 @@ func listVoters(ids []string, urls map[string]string) api.Voters {
 	return voters
 }
 
-// isDue reports whether the knowledge is old, or lacks one of ids. The caller must hold h.mu.
-func (h *voterHandler) isDue(ids []string) bool {
-	return time.Since(h.askedAt) >= voterURLsLast || slices.ContainsFunc(ids, func(id string) bool {
+// lacksAny reports whether the node has never asked one of ids. The caller must hold h.mu.
+func (h *voterHandler) lacksAny(ids []string) bool {
+	return h.urls == nil || slices.ContainsFunc(ids, func(id string) bool {
 		_, wasAsked := h.urls[id]
 		return !wasAsked
 	})
 }
 
-// clientURLs returns the URLs of the members by id. It asks the members if that isDue. Other calls do not wait for
+// beginAsking reports whether the knowledge is old or lacks one of ids, and nobody is renewing it. The caller must
+// hold h.mu, and must then call ask.
+func (h *voterHandler) beginAsking(ids []string) bool {
+	if h.isAsking || time.Since(h.askedAt) < voterURLsLast && !h.lacksAny(ids) {
+		return false
+	}
+	h.askedAt, h.isAsking = time.Now(), true
+	return true
+}
+
+// clientURLs returns the URLs of the members by id. It asks the members if that is due. Other calls do not wait for
 // that.
 func (h *voterHandler) clientURLs(ctx context.Context, ids []string) map[string]string {
 	h.mu.Lock()
-	former := h.urls
-	if h.isAsking || !h.isDue(ids) {
-		h.mu.Unlock()
+	former, isDue := h.urls, h.beginAsking(ids)
+	h.mu.Unlock()
+	if !isDue {
 		return former
 	}
-	h.askedAt, h.isAsking = time.Now(), true
-	h.mu.Unlock()
+	return h.ask(context.WithoutCancel(ctx)) // the result is for other clients, too, even if this one leaves
+}
 
-	// The result is for other clients, too, even if this one leaves.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), statusTimeout)
+func (h *voterHandler) ask(ctx context.Context) map[string]string {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	urls := make(map[string]string)
-	for _, m := range h.node.Status(ctx).Members {
-		urls[m.ID] = cmp.Or(m.ClientURL, former[m.ID])
-	}
+	members := h.node.Status(ctx).Members
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	urls := make(map[string]string)
+	for _, m := range members {
+		urls[m.ID] = cmp.Or(m.ClientURL, h.urls[m.ID])
+	}
 	h.urls, h.isAsking = urls, false
 	return urls
 }

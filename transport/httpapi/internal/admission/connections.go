@@ -26,7 +26,7 @@ type connections struct {
 	// for a client before any handler knows of it.
 	turns *turns.Turns
 	// handshakes delays the first input of each connection, which begins its TLS handshake.
-	handshakes *turns.Line
+	handshakes interface{ Wait(client string) }
 	began      time.Time
 
 	mu        sync.Mutex

@@ -19,7 +19,7 @@ type Keepalive struct {
 	Unknown []string
 	// Single means that the path names the session, instead of the body a list.
 	Single bool
-	// VotersVersion is for the response to a single one.
+	// VotersVersion is for the response.
 	VotersVersion string
 }
 
@@ -51,7 +51,7 @@ func (e *Executor) keepAlive(ctx context.Context, who *admission.Client, k *Keep
 	if k.Single {
 		return e.keptOne(who, leases[0], k.VotersVersion), leases
 	}
-	kept := api.KeptAlive{Gone: k.Unknown}
+	kept := api.KeptAlive{Gone: k.Unknown, VotersVersion: k.VotersVersion}
 	for _, l := range leases {
 		if l.Alive {
 			kept.Alive = append(kept.Alive, api.Alive{
