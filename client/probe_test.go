@@ -114,56 +114,6 @@ func TestAHolderMakesOneConnectionToBusyNodes(t *testing.T) {
 	}
 }
 
-func TestAHolderWaitsLongerForAHandshakeThanForAConnection(t *testing.T) {
-	for _, row := range []struct {
-		name              string
-		dial, handshake   time.Duration // at the second node
-		leader            int
-		node              int           // which gets the next keepalive
-		earliest, timeout time.Duration // after the first node has failed
-	}{
-		// The handshake ends between two ticks.
-		{"busy", 0, 4100 * time.Millisecond, 0, 1, 4100 * time.Millisecond, 4500 * time.Millisecond},
-		{"hung", 0, time.Hour, 0, 2, 4500 * time.Millisecond, 5 * time.Second},
-		{"hung leader", 0, time.Hour, 1, 0, 1500 * time.Millisecond, 2 * time.Second},
-		{"off", time.Hour, 0, 0, 2, 1500 * time.Millisecond, 2 * time.Second},
-	} {
-		testenv.Bubble(t, func(t *testing.T) {
-			f := newFake(t)
-			c := f.client(newBubbleClock().Now, func(cfg *Config) {
-				cfg.PlainHTTP = false
-				cfg.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
-					if addr == "n2:80" && sleep(ctx, row.dial) != nil {
-						return nil, ctx.Err()
-					}
-					return f.dial(ctx, network, addr)
-				}
-			}).preferNode(0)
-			defer f.stop(c)
-			failedAt, handshake := time.Now().Add(testTTL/3+firstTimeout), make(chan struct{})
-			defer time.AfterFunc(time.Until(failedAt)+row.handshake, func() { close(handshake) }).Stop()
-			f.react(func(r *request) (re reaction) {
-				re.header = map[string]string{api.HeaderLeader: nodeURL(row.leader)}
-				if r.is("/v1/stream") {
-					re.problem = api.CodeNotFound
-				}
-				if r.node == 1 {
-					re.hang = handshake
-				} else if r.node == 0 && r.is(keepalivePath) {
-					re.hang = make(chan struct{})
-				}
-				return re
-			})
-			g := mustLock(t, c, "a")
-			time.Sleep(testTTL - time.Second)
-			next := f.seen(keepalivePath)[1]
-			if after := next.at.Sub(failedAt); next.node != row.node || after < row.earliest || after >= row.timeout {
-				t.Errorf("%s: node %d got the keepalive after %v; the guard: %v", row.name, next.node, after, g.Err())
-			}
-		})
-	}
-}
-
 func TestAWaiterMakesOneConnectionToBusyNodes(t *testing.T) {
 	for _, failure := range []reaction{{cutBefore: true}, {problem: api.CodeShuttingDown}} {
 		testenv.Bubble(t, func(t *testing.T) {

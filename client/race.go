@@ -115,7 +115,7 @@ func (x *race) doubled(first time.Duration, times int, parts time.Duration) time
 
 // pause returns the wait before a step that costs the nodes next to nothing.
 func (x *race) pause(first time.Duration, times int) time.Duration {
-	return min(x.doubled(jitter(first), times, pauseParts), x.maxPause)
+	return min(x.doubled(first, times, pauseParts), x.maxPause)
 }
 
 // start adds a runner.
@@ -212,7 +212,7 @@ func (x *race) noteFinish(f finish) outcome {
 	}
 	x.failed.nodes.add(f.at, o)
 	if e, ok := errors.AsType[*Error](o.err); o.overloaded || ok && e.Problem.Code == api.CodeNoLeader {
-		x.sendAfter(f.runner, x.pause(max(minBackoff, o.retryAfter), f.refusals))
+		x.sendAfter(f.runner, x.pause(jitter(max(minBackoff, o.retryAfter)), f.refusals))
 		f.refusals, f.hasRefused = f.refusals+1, true
 		return o
 	}
@@ -225,7 +225,7 @@ func (x *race) noteFinish(f finish) outcome {
 		x.next.Reset(0)
 		return o
 	}
-	x.next.Reset(x.pause(minBackoff, x.rounds))
+	x.next.Reset(x.pause(jitter(minBackoff), x.rounds))
 	x.rounds++
 	return o
 }

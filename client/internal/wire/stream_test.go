@@ -143,8 +143,7 @@ func TestAKeepaliveOvertakesTheCommandsOfACongestedStream(t *testing.T) {
 		_, _ = transport.Do(ctx, node, &Request{Method: http.MethodPost, Path: path}) // ends with ctx
 	})
 	<-posts
-	keepalive := &Request{Method: http.MethodPost, Path: "/v1/sessions/s1/keepalive", Urgent: true}
-	if _, err := transport.Do(ctx, node, keepalive); err != nil {
+	if _, err := transport.Do(ctx, node, new(keepalive)); err != nil {
 		t.Fatal(err)
 	}
 	select {
