@@ -23,7 +23,8 @@ func learnsVoters(x *trial) {
 	// A keepalive gets a quarter of the TTL, which must cover a young JVM's handshake with the learned node.
 	ttl := measuredTTL.Seconds()
 	holder := x.holdAt(name, ttl, gone, given.URL)
-	x.Await(patience, "the client has used a first list", func() bool { return requestsAt(given, "/v1/voters") >= 2 })
+	x.Await(patience, "the client has a first list", func() bool { return requestsAt(given, "/v1/voters") > 0 })
+	x.idle(keepalivePeriod) // it checks that no given address is a proxy
 	given.Kill()
 	x.env = append(x.env, "LOCKD_ADDR="+x.URLs())
 	x.start(job{Wait: new(ttl + 1)}).want("refused occupied")

@@ -18,6 +18,7 @@ from ._http import FAILURES, Connection, Pool, Response, close_idle, is_out_of_f
 from ._limits import ATTEMPT, Limit, Overdue, Slot, Slots
 from ._loop import sleep, wait_for, wake
 from ._options import duration
+from ._race import Race, Runner
 from ._seqs import Seqs
 from ._stream import Moved, Stream
 from ._wire import Reading
@@ -63,6 +64,7 @@ class Call:
     is_keepalive: bool = False  # it queues behind nothing
     is_cleanup: bool = False  # it goes before acquires
     patience: float = ATTEMPT
+    race: Race | None = None  # for the keepalive of a lease, in place of that patience
     on_queued: Callable[[], None] = lambda: None
     on_overloaded: Callable[[], None] | None = None  # set for an acquire, whose retries take turns with others
     retry_slot: Slot | None = None
@@ -105,6 +107,13 @@ class Health:
 
 def is_overloaded(error: Exception) -> bool:
     return isinstance(error, Refused) and error.code == "overloaded"
+
+
+def is_final(response: Response) -> bool:
+    """Reports whether neither another node nor a later attempt would change the response."""
+    code = response.body.get("code") if response.status >= 300 else ""
+    is_wrong_host = code == "forbidden" and "user" not in response.body
+    return code not in RETRY_CODES and not is_wrong_host
 
 
 def confirm_report(call: Call, body: dict[str, Any] | None, response: Response) -> None:
@@ -152,6 +161,8 @@ class Caller:
             return await self._retry(call)
         finally:
             call.leave_retry_slot()
+            if call.race:
+                call.race.end()
 
     async def _retry(self, call: Call) -> Answer:
         failures: dict[str, Exception] = {}
@@ -262,7 +273,31 @@ class Caller:
         finally:
             slot.leave()
 
+    async def _run(self, call: Call, race: Race) -> Result:
+        """Adds attempts to `race`, until one of them has won or the latest has failed."""
+        runner = race.winner()
+        while not runner:
+            headers = self.cluster.headers()  # it may change the addresses
+            if race.tried.issuperset(self.cluster.addresses):
+                race.tried.clear()
+            address = self.choice.pick_untried(race.tried) if race.tried else self._pick(call)
+            runner = await race.run(Runner(address, now(), headers, self._exchange(address, call, headers, None)))
+            if not runner:
+                self.cluster.add_lanes(count_lanes)
+                close_idle(self.pool)  # they may be silent, too
+        outcome = runner.outcome.result()
+        if runner in race.runners:
+            for slower in race.runners[:race.runners.index(runner)]:
+                self.choice.note_failure(slower.address)
+            if not self.choice.is_busy():  # else the keepalive may only have borrowed a connection to the leader
+                self.choice.keep(runner.address)
+        elif isinstance(outcome, Response):
+            outcome = Refused(outcome.body)
+        return runner.address, runner.sent, runner.headers, outcome
+
     async def _attempt(self, call: Call) -> Result:
+        if call.race:
+            return await self._run(call, call.race)
         if stream := self._stream_for_command(call):
             result = await self._stream_command(call, stream)
             if result:
@@ -313,11 +348,10 @@ class Caller:
             self._polls -= polls
             pending.cancel()
         if isinstance(outcome, Response):
-            code = outcome.body.get("code") if outcome.status >= 300 else ""
-            if code in RETRY_CODES or code == "forbidden" and "user" not in outcome.body:  # or a wrong Host
-                outcome = Refused(outcome.body)
-            else:
+            if is_final(outcome):
                 confirm_report(call, body, outcome)
+            else:
+                outcome = Refused(outcome.body)
         if stream and isinstance(outcome, TimeoutError):
             self.note_silence()
         if stream and isinstance(outcome, Exception) and getattr(outcome, "code", "") != "overloaded":
@@ -376,7 +410,8 @@ class Caller:
         limit, time = call.limit, worker.awake()
         self._failures.pop(address, None)
         self.choice.served_at = sent
-        self._learn_soon(address)
+        if not self.cluster.voters_version or response.body.get("voters_version") != self.cluster.voters_version:
+            self._learn_soon(address)
         if sent >= self._prefetch_at:
             self._prefetch()
         if response.status == 202:
@@ -507,24 +542,25 @@ class Caller:
         """Replaces the learned nodes with the voters that a node names. If it does not tell, they stay."""
         if not (got := await self._ask_for_voters(address, ATTEMPT)):
             return
-        is_proxy, voters = got
+        is_proxy, voters, version = got
         given = [own.lower() for own in self.cluster.given]
         others, new = [own for own in given if own not in voters], [url for url in voters if url not in given]
         for own in others if new else []:
             is_proxy = is_proxy or bool((got := await self._ask_for_voters(own, PROXY_TIMEOUT)) and got[0])
         if is_proxy or not self.cluster.may_learn:  # the CA may have changed meanwhile
             voters = new = []
-        self.cluster.set_voters(voters, new)
+        self.cluster.set_voters(voters, new, version)
         self._prefetch()
         if others and 2 * (len(voters) - len(new)) < len(voters) and not self._has_warned:
             self._has_warned = True
             warn("the given addresses reach too few voters; before the next start, use %s", ",".join(voters))
 
-    async def _ask_for_voters(self, address: str, timeout: float) -> tuple[bool, list[str]] | None:
-        """Returns whether the address is a proxy's, and the voters' URLs."""
+    async def _ask_for_voters(self, address: str, timeout: float) -> tuple[bool, list[str], str] | None:
+        """Returns whether the address is a proxy's, the voters' URLs, and the version of that list."""
         if response := await self._read_from(address, "/v1/voters", timeout):
             with suppress(KeyError, TypeError, AttributeError):
                 urls = dict.fromkeys(url.lower() for url in response.body["client_urls"])
                 voters = list(filter(NODE_URL.fullmatch, urls))
-                return response.body["self"].lower() != without_lane(address).lower(), voters[:MAX_LEARNED]
+                is_proxy = response.body["self"].lower() != without_lane(address).lower()
+                return is_proxy, voters[:MAX_LEARNED], response.body.get("version", "")
         return None

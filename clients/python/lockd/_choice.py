@@ -48,6 +48,13 @@ class Choice:
         others = (address for address in self._cluster.addresses if address not in skipped)
         return min((address for address in others if not self.is_avoided(address)), key=self._place, default="")
 
+    def pick_untried(self, tried: set[str]) -> str:
+        return min(self._cluster.addresses, key=lambda address: (address in tried, self._place(address)))
+
+    def keep(self, address: str) -> None:
+        """Makes the node that has just renewed a lease the client's own, because it has a connection."""
+        self._own = address
+
     def _place(self, address: str) -> tuple[float, bool, bool, float]:
         """Voters come first, because the other addresses may be those of machines that are gone."""
         failed_at = max(self._failed_at[address], self.served_at - AVOID)  # older failures are forgotten

@@ -109,6 +109,7 @@ class Cluster:
             self.tls = new_context()  # slow with the system's authorities
         self.may_learn = self._is_safe_to_learn()
         self.voters: list[str] = []  # in lower case
+        self.voters_version = ""
 
     def _read_ca(self, credentials: dict[str, Any]) -> bytes:
         try:
@@ -143,17 +144,17 @@ class Cluster:
         self.given = given
         self.may_learn = self._is_safe_to_learn()
         if has_moved or not self.may_learn:
-            self.addresses, self.voters = given, []
+            self.addresses, self.voters, self.voters_version = given, [], ""
 
     def add_lanes(self, count: Callable[[str], int]) -> None:
         """Counts each address of a host as a node, URL#1 and so on, so that one that hangs is avoided like any other."""
         lanes = [f"{url}#{lane}" for url in self.given for lane in range(1, min(count(url), MAX_LANES))]
         self.addresses = list(dict.fromkeys(self.addresses + lanes))
 
-    def set_voters(self, voters: list[str], new: list[str]) -> None:
+    def set_voters(self, voters: list[str], new: list[str], version: str) -> None:
         """Replaces the learned nodes with `new`."""
         self.addresses = self.given + new + [url for url in self.addresses if "#" in url]
-        self.voters = voters
+        self.voters, self.voters_version = voters, version
 
     def headers(self, max_age: float = REREAD) -> dict[str, str]:
         """Returns the headers of a request. It first reads the files again if that is `max_age` ago."""

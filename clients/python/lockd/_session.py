@@ -11,7 +11,7 @@ import threading
 from contextlib import suppress
 from typing import Any, Callable, Collection
 
-from ._calls import Answer, Call, Caller
+from ._calls import Answer, Call, Caller, is_final
 from ._cluster import now
 from ._errors import Error, LockLost, Refused
 from ._limits import ATTEMPT, Limit, Overdue, Retry
@@ -19,6 +19,7 @@ from ._loop import sleep
 from ._options import MAX_WAIT, Request, Settings, duration, for_upgrade
 from ._outcome import CANCELLED, SUCCESS, UNCLAIMED, Outcome
 from ._query import read_all
+from ._race import Race
 from ._seqs import Seqs
 from ._worker import CLOCK_TICK, settle, warn, worker
 
@@ -228,9 +229,13 @@ class Session:
             self._tasks = [self.caller.spawn(self._keep_alive()), self.caller.spawn(self._expire())]
         return None
 
-    async def _send_keepalive(self, limit: Limit) -> Answer:
+    async def _send_keepalive(self, limit: Limit, race: Race | None = None) -> Answer:
         return await self.caller.call(Call("POST", f"/v1/sessions/{self.id}/keepalive", limit, is_keepalive=True,
-                                           patience=min(self._pace / 4, ATTEMPT)))
+                                           patience=min(self._pace / 4, ATTEMPT), race=race))
+
+    def _longest_wait(self) -> float:
+        """Returns how long an attempt of a keepalive may run before the next starts beside it."""
+        return max((self._lease_end - now()) / 2, self.ttl / 30, 0.25)
 
     async def _keep_alive(self) -> None:
         while True:
@@ -238,7 +243,7 @@ class Session:
                 await sleep(left)
             stalled, may_be_reserved, kept = worker.stalled(), self.to_open, Answer({}, now())
             try:
-                kept, self.to_open = await self._send_keepalive(Limit()), None
+                kept, self.to_open = await self._send_keepalive(Limit(), Race(self._longest_wait, is_final)), None
             except Error as error:
                 # If it is missing, its TTL has not begun, or its acquire will find it gone.
                 if not (may_be_reserved and isinstance(error, Refused) and error.code == "session_not_found"):

@@ -5,13 +5,13 @@ from __future__ import annotations
 import asyncio
 from contextlib import suppress
 from functools import partial
-from typing import Any, Callable
+from typing import Any, Callable, TypeVar
 
 from ._calls import Caller
 from ._cluster import now
 from ._http import FAILURES, Response, connect, discard
 from ._limits import ATTEMPT
-from ._loop import sleep, wait_for
+from ._loop import sleep
 from ._session import Session
 from ._stream import Moved, Stream
 from ._worker import TICK, worker
@@ -19,6 +19,9 @@ from ._worker import TICK, worker
 # A proxy may answer pings itself, so the probe is a request. Nodes answer it without their leader.
 PROBE_PATH = "/v1/runs?run_id=probe&consistency=stale"
 PROBE_EVERY = 1.0
+MAX_HANDSHAKE = 20.0
+
+T = TypeVar("T")
 
 
 async def watch(caller: Caller, sessions: Callable[[], list[Session]]) -> None:
@@ -50,15 +53,26 @@ async def use_stream(caller: Caller, sessions: Callable[[], list[Session]]) -> N
             else:
                 stream.close()
 
-    headers = caller.cluster.headers()
-    opening = caller.spawn(connect(caller.choice.pick(), caller.cluster.tls))
+    async def while_wanted(work: asyncio.Task[T]) -> T:
+        """Waits for a step of the handshake, which is slow while a fleet reconnects."""
+        try:
+            while not work.done():
+                await asyncio.wait([work], timeout=ATTEMPT)
+                if not work.done() and (now() > end or not sessions() or address != caller.choice.pick()):
+                    raise asyncio.TimeoutError()
+            return work.result()
+        finally:
+            work.cancel()
+
+    headers, address, end = caller.cluster.headers(), caller.choice.pick(), now() + MAX_HANDSHAKE
+    opening = caller.spawn(connect(address, caller.cluster.tls))
     try:
-        stream = Stream(await wait_for(opening, ATTEMPT), on_loss)
+        stream = Stream(await while_wanted(opening), on_loss)
     except (asyncio.CancelledError, asyncio.TimeoutError):
         opening.add_done_callback(discard)
         raise
     try:
-        await wait_for(caller.spawn(stream.greet(headers)), ATTEMPT)
+        await while_wanted(caller.spawn(stream.greet(headers)))
         caller.stream, listener = stream, caller.spawn(stream.listen())
         watched: set[Session] = set()
         probed = worker.awake()

@@ -102,6 +102,11 @@ export class Choice {
     this.#servedAt = monotonic();
   }
 
+  /** Makes the node that has just renewed a lease the client's own, because it has a connection. */
+  keep(url: string): void {
+    this.#own = url;
+  }
+
   noteFailure(url: string): void {
     const node = this.#nodes.get(url);
     if (node) node.failedAt = monotonic();

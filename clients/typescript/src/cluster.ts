@@ -14,6 +14,7 @@ import { ATTEMPT_MS } from "./limits.js";
 import { prefetch } from "./lookups.js";
 import { pace } from "./pacing.js";
 import { isLoopback } from "./proxy.js";
+import type { Race } from "./race.js";
 import type { Stream } from "./stream.js";
 import { readText } from "./text.js";
 import { clearTimeout, monotonic, setTimeout, sleepInBackground } from "./timers.js";
@@ -52,6 +53,8 @@ export interface CallOptions {
   isPoll?: boolean;
   signal?: Cancellation;
   attemptMs?: number;
+  /** For the keepalive of a lease: it takes the place of the attempts' timeouts. The caller ends it. */
+  race?: Race;
   /** A command waits for disks, and so would a copy. It therefore stays with a node that answers probes. */
   isCommand?: boolean;
   /** Is called while that node knows a leader. */
@@ -130,6 +133,13 @@ function mayBeApplied(failure: unknown): boolean {
   return (failure as NodeJS.ErrnoException).code !== "ECONNREFUSED";
 }
 
+/** A node's response, and a moment before the attempt that got it. */
+interface Served {
+  address: string;
+  sent: number;
+  body: Json;
+}
+
 type Health = "serves" | "leaderless" | "silent";
 
 const clusters = new Map<string, Cluster>();
@@ -148,6 +158,8 @@ export class Cluster {
   #tokenReadAt = monotonic();
   /** When the client may ask for the voters again, by the clock `now`. */
   #learnAt = Infinity;
+  /** The version of the voters that the client has learned. */
+  #votersVersion?: string;
   #prefetchAt = 0;
   #hasWarned = false;
 
@@ -182,6 +194,7 @@ export class Cluster {
     if (!mayLearn || given.join() !== this.choice.given.join()) {
       this.choice.all = given;
       this.choice.voters = [];
+      this.#votersVersion = undefined;
     }
     this.choice.given = given;
     this.#learnAt = mayLearn ? 0 : Infinity;
@@ -228,10 +241,10 @@ export class Cluster {
 
   readonly #transport = new Transport(this.#request);
 
-  /** Opens a stream that carries no other caller's requests. */
-  openStream(address: string): Promise<Stream> {
+  /** Opens a stream that carries no other caller's requests. A slow handshake goes on while isWanted returns true. */
+  openStream(address: string, isWanted: () => boolean): Promise<Stream> {
     this.#refresh();
-    return this.#transport.openStream(address);
+    return this.#transport.openStream(address, isWanted);
   }
 
   /** Sends the same request to one node after the other. `sent` is a moment before the attempt that was answered. */
@@ -256,7 +269,7 @@ export class Cluster {
   }
 
   async #retry(request: Request, deadline: Deadline, options: CallOptions): Promise<{ body: Json; sent: number }> {
-    const { signal, attemptMs = ATTEMPT_MS, pollUntil } = options;
+    const { signal, attemptMs = ATTEMPT_MS, pollUntil, race } = options;
     const failures = new Map<string, NodeJS.ErrnoException>();
     const tried = new Set<string>();
     const isPaced = request.pool === "commands";
@@ -274,13 +287,20 @@ export class Cluster {
       try {
         const timeoutMs = attemptMs * (attempts > nodes ? 2 : 1);
         const dialMs = this.choice.dialMs(attempts);
-        const answer = await this.#attempt(address, { pollMs, dialMs, ...request }, timeoutMs, deadline, options);
+        const won = race ? await this.#run(race, address, request, sent) : {
+          address, sent, body: await this.#attempt(address, { pollMs, dialMs, ...request }, timeoutMs, deadline, options),
+        };
+        if (!won) {
+          if (tried.add(address).size >= this.#nodes().length) tried.clear();
+          continue;
+        }
         deadline.noteAnswer();
         this.choice.noteAnswer();
-        if (now() >= this.#learnAt) void this.#learnFrom(address);
+        const knowsVoters = this.#votersVersion && won.body.voters_version === this.#votersVersion;
+        if (!knowsVoters && now() >= this.#learnAt) void this.#learnFrom(won.address);
         if (sent >= this.#prefetchAt) this.#prefetch();
         if (isPaced) await pace(); // a stream delivers many answers at once
-        return { body: answer, sent };
+        return { body: won.body, sent: won.sent };
       } catch (error) {
         signal?.throwIfAborted();
         if (mayBeApplied(error)) options.onUnknownOutcome?.();
@@ -310,6 +330,19 @@ export class Cluster {
       const leftMs = Math.max(deadline.cutOff() - awake(), 0);
       if (attempts >= nodes) await sleepInBackground(Math.min(pauseMs, leftMs));
     }
+  }
+
+  /** Adds an attempt to race. It returns the winner, whose node the client then keeps, or undefined if there is none yet. */
+  async #run(race: Race, address: string, request: Request, sent: number): Promise<Served | undefined> {
+    const attempt = new Attempt(address, request);
+    const won = await race.run({ attempt, sent }, (each) => this.#transport.send(each));
+    if (!won) {
+      this.#transport.silence.noteTimeout(attempt);
+      return undefined;
+    }
+    for (const slower of won.overtaken) this.choice.noteFailure(slower.address);
+    this.choice.keep(won.attempt.address);
+    return { ...won, address: won.attempt.address };
   }
 
   /** Gives a node timeoutMs to answer, and more for a command while the node answers probes. */
@@ -380,6 +413,7 @@ export class Cluster {
     const learned = voters.filter((url) => !given.includes(url));
     this.choice.all = [...this.choice.given, ...learned, ...this.choice.given.flatMap(lanesOf)];
     this.choice.voters = voters;
+    this.#votersVersion = got.version;
     this.#prefetch();
     if (others.length > 0 && 2 * (voters.length - learned.length) < voters.length && !this.#hasWarned) {
       this.#hasWarned = true;
@@ -388,12 +422,14 @@ export class Cluster {
   }
 
   /** A failure does not count against the node. */
-  async #askForVoters(address: string, timeoutMs: number): Promise<{ isProxy: boolean; voters: string[] } | undefined> {
+  async #askForVoters(
+    address: string, timeoutMs: number,
+  ): Promise<{ isProxy: boolean; voters: string[]; version?: string } | undefined> {
     try {
       const got = await this.#get(address, "/v1/voters", timeoutMs);
       const urls = new Set<string>(got.client_urls.map((url: string) => url.toLowerCase()));
       const voters = [...urls].filter((url) => NODE_URL.test(url) && URL.canParse(url)).slice(0, MAX_LEARNED);
-      return { isProxy: got.self.toLowerCase() !== withoutLane(address).toLowerCase(), voters };
+      return { isProxy: got.self.toLowerCase() !== withoutLane(address).toLowerCase(), voters, version: got.version };
     } catch {
       return undefined;
     }

@@ -7,12 +7,15 @@ import { Deadline, MAX_STALL_MS } from "./deadline.js";
 import { isRefused, Unavailable } from "./errors.js";
 import type { Json } from "./json.js";
 import { ATTEMPT_MS, MAX_BATCH } from "./limits.js";
+import { Race } from "./race.js";
 import { clearTimeout, setInterval, sleep } from "./timers.js";
 
 /** How long a cancelled call waits for a session that is being opened, in order to close it. */
 const LATE_OPEN_MS = 1000;
 /** How long the first keepalive of a session that was slow to open waits for others. */
 const GATHER_MS = 100;
+/** The least time between two attempts of a keepalive that are under way together. */
+const MIN_WAIT_MS = 250;
 /** A longer TTL lengthens only the lease, so it does not delay the news of a break or of a failed node. */
 const MAX_TIMING_BASE_MS = 15_000;
 
@@ -81,10 +84,14 @@ export class Session {
     return { session: this.id, seq: this.nextSeq(), acked };
   }
 
+  /** By the clock `now`. It leaves a margin for the work to stop. */
+  get leaseEnd(): number {
+    return this.renewedAt + this.ttlMs - Math.min(this.ttlMs / 10, 2000);
+  }
+
   /** Reads the clock, and reports a lease that is over to onLoss. */
   hasLease(time = now()): boolean {
-    const margin = Math.min(this.ttlMs / 10, 2000); // for the work to stop
-    if (this.#isRenewed && time >= this.renewedAt + this.ttlMs - margin) {
+    if (this.#isRenewed && time >= this.leaseEnd) {
       const stalledMs = stalled() - this.#stalledAtRenewal;
       this.stopRenewing();
       this.onLoss(stalledMs < this.ttlMs / 4
@@ -202,15 +209,13 @@ class Keeper {
   async #renew(): Promise<void> {
     this.#nextAt = Infinity;
     const all = [...this.sessions];
-    const attemptMs = keepaliveAttemptMs(this.#ttlMs);
-    const options = { signal: this.#stopped, attemptMs, isCommand: false, pool: "keepalives" } as const;
     try {
       while (all.length > 0) {
         const batch = all.splice(0, MAX_BATCH);
         const ids = batch.map((session) => session.id);
         // If one of these is missing, its TTL has not begun, or its acquire will find it gone.
         const alive = new Map<string, Json>(batch.filter((session) => session.toOpen).map(({ id }) => [id, {}]));
-        const { body, sent } = await this.#cluster.call("POST", "/v1/sessions/keepalive", { ids }, options);
+        const { body, sent } = await this.#send(ids);
         for (const kept of body.alive ?? []) alive.set(kept.id, kept);
         for (const session of batch) session.noteKeepalive(sent, alive.get(session.id));
       }
@@ -221,5 +226,23 @@ class Keeper {
       }
     }
     this.#nextAt = now() + timingBase(this.#ttlMs) / 20;
+  }
+
+  /** It goes on until a node responds, or no session is left. */
+  async #send(ids: string[]): Promise<{ body: Json; sent: number }> {
+    const race = new Race(() => {
+      const leaseEnd = [...this.sessions].reduce((end, session) => Math.min(end, session.leaseEnd), Infinity);
+      return Math.max((leaseEnd - now()) / 2, this.#ttlMs / 30, MIN_WAIT_MS);
+    });
+    const stopListening = this.#stopped.onAbort(() => race.end());
+    try {
+      return await this.#cluster.call("POST", "/v1/sessions/keepalive", { ids }, {
+        race, signal: this.#stopped, deadline: new Deadline(Infinity), attemptMs: keepaliveAttemptMs(this.#ttlMs),
+        pool: "keepalives",
+      });
+    } finally {
+      stopListening();
+      race.end();
+    }
   }
 }

@@ -69,8 +69,8 @@ export class Transport {
     for (const attempt of this.#waiting) attempt.abort(new Error("the credentials have changed"));
   }
 
-  async openStream(address: string): Promise<Stream> {
-    const stream = new Stream(await handshake(this.#start, address));
+  async openStream(address: string, isWanted = (): boolean => false): Promise<Stream> {
+    const stream = new Stream(await handshake(this.#start, address, isWanted));
     void stream.closed.then((reason) => {
       if (reason === "silent") this.silence.noteSilence(address, awake() - ATTEMPT_MS);
     });

@@ -42,7 +42,7 @@ async function watchAll(cluster: Cluster, locks: Map<string, Held>): Promise<voi
 /** Tells locks of their losses, until none is left, the stream fails, or the client leaves its node. */
 async function watch(cluster: Cluster, locks: Map<string, Held>): Promise<void> {
   const address = cluster.choice.own;
-  const stream = await cluster.openStream(address);
+  const stream = await cluster.openStream(address, () => locks.size > 0 && address === cluster.choice.own);
   stream.onLoss = (session) => locks.get(session)?.lose();
   // Each lock of a session subscribes, because its loss may have been reported before its grant had arrived.
   let watched = new Set<Held>();

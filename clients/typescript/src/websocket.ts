@@ -2,7 +2,7 @@
 import { hash, randomBytes, randomInt } from "node:crypto";
 import type { Socket } from "node:net";
 import type { StartRequest } from "./connections.js";
-import { ATTEMPT_MS } from "./limits.js";
+import { ATTEMPT_MS, MAX_HANDSHAKE_MS } from "./limits.js";
 import { clearTimeout, setTimeout } from "./timers.js";
 
 export enum Opcode { Text = 1, Close = 8, Ping = 9, Pong = 10 }
@@ -18,7 +18,7 @@ const MAX_MESSAGE_BYTES = 64 << 20;
 
 const headerSize = (lengthCode: number): number => (lengthCode === LENGTH_64 ? 10 : lengthCode === LENGTH_16 ? 4 : 2);
 
-export async function handshake(start: StartRequest, address: string): Promise<Socket> {
+export async function handshake(start: StartRequest, address: string, isWanted: () => boolean): Promise<Socket> {
   const key = randomBytes(16).toString("base64");
   const request = start("GET", address + "/v1/stream", {
     Connection: "Upgrade",
@@ -26,7 +26,13 @@ export async function handshake(start: StartRequest, address: string): Promise<S
     "Sec-WebSocket-Version": "13",
     "Sec-WebSocket-Key": key,
   }, "streams");
-  const timer = setTimeout(() => request.destroy(), ATTEMPT_MS).unref();
+  let waitedMs = 0;
+  const check = (): void => {
+    waitedMs += ATTEMPT_MS;
+    if (isWanted() && waitedMs < MAX_HANDSHAKE_MS) timer.refresh();
+    else request.destroy();
+  };
+  const timer = setTimeout(check, ATTEMPT_MS).unref();
   return new Promise<Socket>((resolve, reject) => {
     request.on("upgrade", (response, stream, head) => {
       if (response.headers["sec-websocket-accept"] !== hash("sha1", key + ACCEPT_SUFFIX, "base64")) {

@@ -62,7 +62,16 @@ final class Attempt {
         return Threads.awaitUninterruptibly(answer, PROBE_EVERY_MS) && !answer.isCompletedExceptionally();
     }
 
-    private void send() {
+    /** Returns the future response, once the request is sent. */
+    CompletableFuture<Json> answer() {
+        return answer;
+    }
+
+    boolean hasSucceeded() {
+        return answer.isDone() && !answer.isCompletedExceptionally();
+    }
+
+    void send() {
         answer = cluster.transport().send(node, call, pollMs);
         waitingSince = Clock.awake();
     }
@@ -72,7 +81,7 @@ final class Attempt {
         long waitedMs = 0;
         if (answer == null) {
             send();
-        } else if (answer.isDone() && !answer.isCompletedExceptionally()) {
+        } else if (hasSucceeded()) {
             return answer.join();
         } else {
             waitedMs = Clock.awake() - waitingSince;
@@ -123,7 +132,7 @@ final class Attempt {
             if (Clock.awake() >= limit()) {
                 // An attempt that its deadline has cut short proves nothing.
                 if (call.reportsSilence && Clock.awake() >= end) {
-                    cluster.connections().noteSilence(node, call.kind, sentAt);
+                    cluster.connections().noteSilence(node, sentAt);
                 }
                 throw new IOException("no answer" + cluster.transport().proxyFailure(node));
             } else if (Clock.awake() >= until) {

@@ -19,6 +19,8 @@ final class Call {
     final Deadline deadline;
     Cancellation cancellation = new Cancellation();
     long attemptMs = Attempt.ATTEMPT_MS;
+    /** For the keepalive of a lease: it takes the place of the attempts' timeouts. */
+    Race race;
     /** For an acquire that waits: until when, by Clock.now, the node may hold back the answer "queued". */
     Long pollUntil;
     /** The request is queued already, so it does not make the client busy. */

@@ -137,13 +137,20 @@ final class Cluster {
                 }
                 attempt = newAttempt(call, mayUseLeader, tried, attempts);
             }
+            if (call.race != null) {
+                addToRound(tried, attempt.node);
+                attempt = call.race.run(attempt);
+                if (attempt == null) {
+                    continue;
+                }
+            }
             Node node = attempt.node;
             int count = nodes.all().size();
             try {
                 Json body = attempt.run();
                 call.deadline.noteAnswer();
                 nodes.noteAnswer();
-                voters.refresh(node);
+                voters.refresh(node, body.text("voters_version"));
                 nodes.prefetch();
                 if (call.kind != Call.Kind.KEEPALIVE) {
                     prepareProbes(node);
@@ -166,9 +173,10 @@ final class Cluster {
                     nodes.noteFailure(node);
                 }
             }
-            tried.add(node);
-            if (tried.containsAll(nodes.all())) {
-                tried.clear();
+            if (call.race == null) {
+                addToRound(tried, node);
+            } else if (SpareFiles.areNeeded(failures.get(node))) {
+                call.race.giveUpOldest();
             }
             long untrusted = failures.values().stream().filter(Cluster::isUntrusted).count();
             if (!call.deadline.allowsRetry() || untrusted >= count) {
@@ -181,6 +189,13 @@ final class Cluster {
                 pauseMs -= ThreadLocalRandom.current().nextLong(pauseMs / 2 + 1);
                 call.cancellation.sleep(Math.min(pauseMs, call.deadline.cutOff() - Clock.awake()));
             }
+        }
+    }
+
+    private void addToRound(Set<Node> tried, Node node) {
+        tried.add(node);
+        if (tried.containsAll(nodes.all())) {
+            tried.clear();
         }
     }
 

@@ -17,6 +17,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
 
 /** Reaches a node, directly or through a proxy, and signs each request in. */
 final class Connections {
@@ -24,6 +25,8 @@ final class Connections {
     private static final int DIRECT_MS = 250;
     /** How long a new client waits for a TCP connection while other nodes are untried. */
     private static final int FIRST_DIAL_MS = 500;
+    /** For the stream that watches the locks. A node is slow while a fleet reconnects. */
+    static final long MAX_HANDSHAKE_MS = 20_000;
     private static final Duration TRIAL = Duration.ofSeconds(5);
 
     private final Settings settings;
@@ -67,7 +70,8 @@ final class Connections {
         }
     }
 
-    WebSocket openWebSocket(Node node, WebSocket.Listener listener) throws IOException, InterruptedException {
+    WebSocket openWebSocket(Node node, WebSocket.Listener listener, BooleanSupplier isWanted)
+            throws IOException, InterruptedException {
         rereader.refresh();
         Proxy proxy = route(node);
         Node target = proxy == null ? locate(node, Call.Kind.COMMAND) : node;
@@ -75,8 +79,8 @@ final class Connections {
         WebSocket.Builder builder = pool.newWebSocketBuilder();
         headers(proxy, true).forEach(builder::header);
         URI url = URI.create(target.uri("/v1/stream").toString().replaceFirst("^http", "ws"));
-        builder.connectTimeout(Duration.ofMillis(Attempt.ATTEMPT_MS));
-        return pool.openWebSocket(node, () -> builder.buildAsync(url, listener));
+        builder.connectTimeout(Duration.ofMillis(isWanted == null ? Attempt.ATTEMPT_MS : MAX_HANDSHAKE_MS));
+        return pool.openWebSocket(node, () -> builder.buildAsync(url, listener), isWanted);
     }
 
     /**
@@ -88,9 +92,9 @@ final class Connections {
     }
 
     /** Records that {@code node} has not responded to a request from {@code sentAt}, by System.nanoTime. */
-    void noteSilence(Node node, Call.Kind kind, long sentAt) {
-        boolean hasDistrusted = pools.distrust(node, kind, sentAt);
-        if (hasDistrusted && kind != Call.Kind.KEEPALIVE) {
+    void noteSilence(Node node, long sentAt) {
+        boolean hasDistrusted = pools.distrust(node, sentAt);
+        if (hasDistrusted) {
             generation.incrementAndGet();
         }
     }

@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
 /**
@@ -70,8 +71,8 @@ final class HttpPool {
         return client.newWebSocketBuilder();
     }
 
-    /** Starts a handshake with {@code node}, and waits for it. */
-    WebSocket openWebSocket(Node node, Supplier<CompletableFuture<WebSocket>> start)
+    /** Starts a handshake with {@code node}, and waits for it. {@code isWanted} may be null, or prolong that. */
+    WebSocket openWebSocket(Node node, Supplier<CompletableFuture<WebSocket>> start, BooleanSupplier isWanted)
             throws IOException, InterruptedException {
         if (overdue.contains(node)) {
             throw new IOException("the last handshake has not finished");
@@ -79,7 +80,11 @@ final class HttpPool {
         CompletableFuture<WebSocket> handshake = start.get();
         WebSocket socket = null;
         try {
-            Threads.await(handshake, Attempt.ATTEMPT_MS);
+            long end = Clock.now() + Connections.MAX_HANDSHAKE_MS;
+            boolean isDone;
+            do {
+                isDone = Threads.await(handshake, Attempt.ATTEMPT_MS);
+            } while (!isDone && isWanted != null && isWanted.getAsBoolean() && Clock.now() < end);
             socket = handshake.exceptionally(error -> null).getNow(null);
         } finally {
             if (socket == null) {

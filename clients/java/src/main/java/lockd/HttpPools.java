@@ -45,8 +45,8 @@ final class HttpPools {
      * Has the pools replaced after a timeout, and reports whether it did so. Pools that had not reached the node before
      * {@code sentAt} stay, so a node that remains silent causes one replacement. It takes no lock.
      */
-    boolean distrust(Node node, Call.Kind kind, long sentAt) {
-        List<HttpPool> trusted = group(kind).values().stream().filter(pool -> !pool.isDistrusted()).toList();
+    boolean distrust(Node node, long sentAt) {
+        List<HttpPool> trusted = forOthers.values().stream().filter(pool -> !pool.isDistrusted()).toList();
         if (trusted.stream().noneMatch(pool -> pool.hadReached(node, sentAt))) {
             return false;
         }
@@ -70,10 +70,7 @@ final class HttpPools {
         forOthers.clear();
     }
 
-    /**
-     * Returns the pools that are distrusted together. A flood of requests must not cost the keepalives their
-     * connections, and the timeout of a keepalive can be too short to judge the others.
-     */
+    /** Those of keepalives are never distrusted, because that would end their handshakes. */
     private Map<List<Object>, HttpPool> group(Call.Kind kind) {
         return kind == Call.Kind.KEEPALIVE ? forKeepalives : forOthers;
     }

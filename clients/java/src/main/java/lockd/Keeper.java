@@ -17,6 +17,8 @@ final class Keeper {
     /** The most sessions that one keepalive may name. */
     private static final int MAX_BATCH = 1000;
     private static final long MAX_PACE_MS = 15_000;
+    /** The least time between two attempts that are under way together. */
+    private static final long MIN_WAIT_MS = 250;
 
     private final Cluster cluster;
     private final long paceMs;
@@ -109,12 +111,23 @@ final class Keeper {
         // If one of these is missing, its TTL has not begun, or its acquire will find it gone.
         batch.stream().filter(session -> session.toOpen() != null).forEach(each -> alive.put(each.id(), Json.EMPTY));
         List<String> ids = batch.stream().map(Session::id).toList();
-        Call call = keepalive(Call.Kind.KEEPALIVE, ids, new Deadline(Deadline.DEFAULT));
+        Call call = keepalive(Call.Kind.KEEPALIVE, ids, new Deadline(Clock.FOREVER));
         call.spares = spares;
         call.attemptMs = attemptMs(paceMs);
         long stalledMs = Clock.stalled();
-        Cluster.Answer answer = cluster.call(call);
+        Cluster.Answer answer;
+        try (var race = new Race(cluster, this::longestWaitMs)) {
+            call.race = race;
+            answer = cluster.call(call);
+        }
         answer.body().objects("alive").forEach(kept -> alive.put(kept.text("id"), kept));
         batch.forEach(session -> session.noteKeepalive(answer.sent(), stalledMs, alive.get(session.id())));
+    }
+
+    /** An attempt that has run for the rest of a lease has had half of what was left at its start. */
+    private long longestWaitMs() {
+        return sessions.stream().filter(Session::isRenewed)
+                .mapToLong(session -> Math.max(session.leaseLeftMs(), Math.max(session.ttlMs() / 30, MIN_WAIT_MS)))
+                .min().orElseThrow(() -> new UnavailableException("no session is left", null));
     }
 }

@@ -32,6 +32,7 @@ final class Nodes {
     private volatile long prefetchAt;
     private volatile boolean needsResolving;
     private volatile List<String> voters = List.of();
+    private volatile String votersVersion = "";
     private volatile List<Node> all;
     private volatile Node leader = new Node("");
     private volatile Node own = new Node("");
@@ -53,7 +54,7 @@ final class Nodes {
         given = addresses.stream().map(Node::new).toList();
         mayLearn = allowsLearned;
         resolved.keySet().retainAll(given);
-        noteVoters(given.equals(former) ? voters : List.of());
+        noteVoters(given.equals(former) ? voters : List.of(), "");
         resolve();
     }
 
@@ -125,8 +126,18 @@ final class Nodes {
         resolve();
     }
 
+    /** Makes the node that has just renewed a lease the client's own, because it has a connection. */
+    void keep(Node node) {
+        own = node;
+    }
+
+    boolean hasLearned(String version) {
+        return !version.isEmpty() && version.equals(votersVersion);
+    }
+
     /** Replaces the learned nodes. The URLs are in lower case. */
-    synchronized void noteVoters(List<String> urls) {
+    synchronized void noteVoters(List<String> urls, String version) {
+        votersVersion = version;
         List<Node> former = all;
         voters = mayLearn ? urls : List.of();
         arrange();

@@ -128,8 +128,16 @@ final class Session {
         return lease.updateAndGet(this::expireIfOver).expiry;
     }
 
+    long leaseLeftMs() {
+        return endOf(lease.get()) - Clock.now();
+    }
+
+    private long endOf(Lease known) {
+        return known.renewedAt + ttlMs - Math.min(ttlMs / 10, MAX_MARGIN_MS);
+    }
+
     private Lease expireIfOver(Lease known) {
-        long end = known.renewedAt + ttlMs - Math.min(ttlMs / 10, MAX_MARGIN_MS);
+        long end = endOf(known);
         if (known.expiry != null || !isRenewed || Clock.now() < end) {
             return known;
         }

@@ -14,6 +14,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /** Sends one request to one node: over a connection of its own, or over a stream if there are many. */
@@ -130,11 +131,15 @@ final class Transport {
         }
     }
 
-    /** Opens a stream that reports the sessions which have lost something. */
-    Stream openStream(Node node, Consumer<String> onLoss) throws IOException, InterruptedException {
+    /**
+     * Opens a stream that reports the sessions which have lost something. A slow handshake goes on while
+     * {@code isWanted} says so, unless that is null.
+     */
+    Stream openStream(Node node, Consumer<String> onLoss, BooleanSupplier isWanted)
+            throws IOException, InterruptedException {
         var stream = new Stream(threads, ticker, onLoss);
         try {
-            stream.start(connections.openWebSocket(node, stream));
+            stream.start(connections.openWebSocket(node, stream, isWanted));
         } catch (IOException e) {
             if (isStreamRefused(e)) {
                 warmUp.skip();
@@ -203,7 +208,7 @@ final class Transport {
                 streams.replace(key, opening, failed);
             }
         });
-        return Threads.complete(opening, threads, () -> openStream(node, session -> { }));
+        return Threads.complete(opening, threads, () -> openStream(node, session -> { }, null));
     }
 
     /** With a full heap, a future may never complete, or may not run its dependents. */

@@ -26,9 +26,9 @@ final class Voters {
         return tls.trustsOnlyCluster() && addresses.stream().allMatch(Voters::isNode);
     }
 
-    /** Asks a node that has just answered, in the background, if that is due. */
-    void refresh(Node node) {
-        if (!cluster.nodes().mayLearn()) {
+    /** Asks a node that has just answered, in the background, if that is due. It may have named a version. */
+    void refresh(Node node, String version) {
+        if (!cluster.nodes().mayLearn() || cluster.nodes().hasLearned(version)) {
             return;
         }
         long due = learnAt.get();
@@ -46,7 +46,7 @@ final class Voters {
         boolean hasProxy = isProxy(node.url(), answer) || !given.containsAll(named)
                 && others.stream().map(this::askIfProxy).toList().stream().anyMatch(CompletableFuture::join);
         List<String> voters = hasProxy ? List.of() : named;
-        cluster.nodes().noteVoters(voters);
+        cluster.nodes().noteVoters(voters, answer.text("version"));
         long reached = voters.stream().filter(given::contains).count();
         if (!others.isEmpty() && 2 * reached < voters.size() && !hasWarned.getAndSet(true)) {
             Log.warn("the given addresses reach too few voters; before the next start, use "

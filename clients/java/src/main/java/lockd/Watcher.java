@@ -42,8 +42,10 @@ final class Watcher {
         long began = Clock.now();
         long generation = cluster.connections().generation();
         Node node = cluster.nodes().own();
-        try (Stream stream = cluster.transport().openStream(node, this::lose)) {
-            watch(stream, () -> generation == cluster.connections().generation() && node.equals(cluster.nodes().own()));
+        BooleanSupplier isWanted = () -> !holds.isEmpty() && generation == cluster.connections().generation()
+                && node.equals(cluster.nodes().own());
+        try (Stream stream = cluster.transport().openStream(node, this::lose, isWanted)) {
+            watch(stream, isWanted);
         } catch (IOException | RuntimeException | InternalError e) {
             // No lease depends on the stream.
         }
@@ -55,9 +57,9 @@ final class Watcher {
      * The node watches the sessions that were kept alive over the stream. Each lock of a session needs that keepalive,
      * because its response reveals a loss that was reported before the grant had arrived.
      */
-    private void watch(Stream stream, BooleanSupplier isCurrent) throws InterruptedException {
+    private void watch(Stream stream, BooleanSupplier isWanted) throws InterruptedException {
         Set<Hold> watched = Set.of();
-        while (!stream.isClosed() && !holds.isEmpty() && isCurrent.getAsBoolean()) {
+        while (!stream.isClosed() && isWanted.getAsBoolean()) {
             Set<Hold> known = watched;
             watched = Set.copyOf(holds.values());
             List<String> added =
