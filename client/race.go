@@ -212,7 +212,7 @@ func (x *race) noteFinish(f finish) outcome {
 	}
 	x.failed.nodes.add(f.at, o)
 	if e, ok := errors.AsType[*Error](o.err); o.overloaded || ok && e.Problem.Code == api.CodeNoLeader {
-		x.sendAfter(f.runner, x.pause(jitter(max(minBackoff, o.retryAfter)), f.refusals))
+		x.sendAfter(f.runner, x.pause(max(backoff(f.refusals+1), jitter(o.retryAfter)), 0))
 		f.refusals, f.hasRefused = f.refusals+1, true
 		return o
 	}

@@ -64,7 +64,7 @@ func TestTheFirstConnectionOfAKeepaliveWinsHoweverSlowItIs(t *testing.T) {
 
 func TestAKeepaliveWaitsForAShortElectionOnItsConnection(t *testing.T) {
 	withDefaultTTL(t, func(t *testing.T, f *fake, _ *Client, g *Guard) {
-		elected := time.Now().Add(7 * time.Second)
+		elected := time.Now().Add(5900 * time.Millisecond) // the node asks for a pause of 1 s
 		f.react(func(r *request) (re reaction) {
 			if r.at.Before(elected) {
 				re.problem = api.CodeNoLeader
