@@ -55,7 +55,7 @@ func TestASystemWithAPeerIsComparedWithNoOther(t *testing.T) {
 		r.Add(report.Line{Workload: "C1", System: system, Setting: "1 caller", Metrics: metrics})
 	}
 	var out strings.Builder
-	if err := MarkdownByPeer(&out, r, []string{"ours"}, map[string]string{"ours": "peer"}); err != nil {
+	if err := MarkdownByPeer(&out, r, []string{"ours"}, map[string][]string{"ours": {"peer"}}); err != nil {
 		t.Fatal(err)
 	}
 	if !strings.Contains(out.String(), "| ours : peer | 3 × |") || strings.Contains(out.String(), "ours : other") {

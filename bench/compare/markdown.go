@@ -20,8 +20,8 @@ func Markdown(w io.Writer, r *report.Report, ours []string) error {
 	return MarkdownByPeer(w, r, ours, nil)
 }
 
-// MarkdownByPeer is Markdown, but compares a system that is a key of peers only with the system named there.
-func MarkdownByPeer(w io.Writer, r *report.Report, ours []string, peers map[string]string) error {
+// MarkdownByPeer is Markdown, but compares a system that is a key of peers only with the systems named there.
+func MarkdownByPeer(w io.Writer, r *report.Report, ours []string, peers map[string][]string) error {
 	var b bytes.Buffer
 	for _, note := range r.Notes {
 		fmt.Fprintf(&b, "- %s\n", note)
@@ -92,14 +92,14 @@ func (s *section) flat(b *bytes.Buffer) {
 }
 
 // ratios writes how many times better the systems in ours are than the others.
-func (s *section) ratios(b *bytes.Buffer, ours []string, peers map[string]string) {
+func (s *section) ratios(b *bytes.Buffer, ours []string, peers map[string][]string) {
 	var rows bytes.Buffer
 	for _, our := range ours {
 		for _, other := range s.systems {
 			if slices.Contains(ours, other) || !slices.Contains(s.systems, our) {
 				continue
 			}
-			if peer, ok := peers[our]; ok && peer != other {
+			if named, ok := peers[our]; ok && !slices.Contains(named, other) {
 				continue
 			}
 			row(&rows, our+" : "+other, s.settings, func(setting string) string {

@@ -2,5 +2,5 @@
 // chart.
 //
 // Each service runs as its documentation recommends, with its data on disk and synced writes. The packages etcd, zookeeper,
-// redis and lockd/bench/lockd describe their clients.
+// redis, consul and lockd/bench/lockd describe their clients.
 package main

@@ -43,7 +43,7 @@ type flagValues struct {
 	quick                                  bool
 
 	lockctl, etcdctl, python, pythonPath string
-	callers, libraries                   string
+	callers, libraries, consul           string
 	fsync                                time.Duration
 }
 
@@ -81,6 +81,7 @@ func parse(ctx context.Context, args []string, stderr io.Writer) (*options, erro
 		})
 	flags.StringVar(&w.lockd, "lockd", "../../bin/lockd", "lockd `binary`")
 	flags.StringVar(&w.etcd, "etcd", "../../bin/peers/etcd", "etcd `binary`")
+	flags.StringVar(&w.consul, "consul", "../../build/consul/bin/consul", "consul `binary`, for C1")
 	flags.StringVar(&w.lockctl, "lockctl", "", "lockctl `binary` (default: the one beside -lockd)")
 	flags.StringVar(&w.etcdctl, "etcdctl", "etcdctl", "etcdctl `binary`")
 	flags.StringVar(&w.python, "python", "/usr/bin/python3", "`interpreter` of C1, J2 and J4, version 3.11 or later")

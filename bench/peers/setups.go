@@ -13,7 +13,9 @@ import (
 	"time"
 
 	"lockd/bench/lockd"
+	"lockd/bench/peers/consul"
 	"lockd/bench/peers/etcd"
+	"lockd/bench/peers/floor"
 	"lockd/bench/peers/redis"
 	"lockd/bench/peers/zookeeper"
 	"lockd/bench/system"
@@ -81,7 +83,8 @@ func setups(w *flagValues, chosen []workload.Workload) ([]setup, error) {
 	if w.peers != "none" {
 		for name := range strings.SplitSeq(w.peers, ",") {
 			if !slices.ContainsFunc(all, func(c setup) bool { return !c.ours && c.family == name }) {
-				return nil, fmt.Errorf("-peers %s: there is no %q; there are etcd, zookeeper and redis", w.peers, name)
+				return nil, fmt.Errorf("-peers %s: there is no %q; there are etcd, zookeeper, redis, consul, "+
+					"floor and floor3", w.peers, name)
 			}
 			families = append(families, name)
 		}
@@ -132,22 +135,25 @@ func (p program) Check() error {
 	return p.server.Check()
 }
 
-// programPeers names the program with which each of lockd's programs is compared.
-var programPeers = map[string]string{
-	"Go": "etcd", "net/http": "etcd",
-	"Python threads": "python3-etcd3", "Python asyncio": "python3-etcd3",
-	"TypeScript": "npm etcd3", "Java": "Curator",
+// programPeers names the programs with which each of lockd's programs is compared.
+var programPeers = map[string][]string{
+	"Go": {"etcd", "floor", "floor of three"}, "net/http": {"etcd", "etcd's gateway", "Consul"},
+	"Python threads": {"python3-etcd3"}, "Python asyncio": {"python3-etcd3"},
+	"TypeScript": {"npm etcd3"}, "Java": {"Curator"},
 }
 
 // programSetups returns the setups of workload.Callers that -libraries selects. Each peer runs next
 // to the programs of its language, because a machine's speed drifts.
 func programSetups(w *flagValues) (all []setup) {
+	file := func(name string) string { return filepath.Join(w.callers, name) }
 	servers := map[string]checker{
+		"consul":    consul.Driver{Path: w.consul},
+		"floor":     floor.Driver{Path: file("callers"), Copies: 1},
+		"floor3":    floor.Driver{Path: file("callers"), Copies: 3},
 		"lockd":     lockd.Driver{Path: w.lockd},
 		"etcd":      etcd.Driver{Path: w.etcd, Connections: etcdConnections},
 		"zookeeper": zookeeper.Driver{}, // the program's warm-up is also that of the servers
 	}
-	file := func(name string) string { return filepath.Join(w.callers, name) }
 	own, both := []string{"C1"}, []string{"C1", "C2"}
 	for _, row := range []struct {
 		label, family      string
@@ -156,7 +162,11 @@ func programSetups(w *flagValues) (all []setup) {
 	}{
 		{"Go", "lockd", programWarmUp, both, []string{file("callers"), "lockd"}},
 		{"etcd", "etcd", programWarmUp, both, []string{file("callers"), "etcd"}},
+		{"floor", "floor", programWarmUp, own, []string{file("callers"), "floor"}},
+		{"floor of three", "floor3", programWarmUp, own, []string{file("callers"), "floor"}},
 		{"net/http", "lockd", programWarmUp, own, []string{file("callers"), "http"}},
+		{"etcd's gateway", "etcd", programWarmUp, own, []string{file("callers"), "gateway"}},
+		{"Consul", "consul", programWarmUp, own, []string{file("callers"), "consul"}},
 		{"Python threads", "lockd", programWarmUp, own, []string{w.python, file("callers.py"), "threads"}},
 		{"python3-etcd3", "etcd", programWarmUp, own, []string{w.python, file("etcd_callers.py")}},
 		{"Python asyncio", "lockd", programWarmUp, own, []string{w.python, file("callers.py"), "asyncio"}},
@@ -206,6 +216,7 @@ func versions(ctx context.Context, w *flagValues) []string {
 		}},
 		{"zookeeper", "dpkg-query", []string{"--show", "zookeeper"}},
 		{"zookeeper", "dpkg-query", []string{"--show", "libcurator-recipes-java"}},
+		{"consul", w.consul, []string{"version"}},
 		{"redis", "redis-server", []string{"--version"}},
 	} {
 		if question.family != "lockd" && !slices.Contains(strings.Split(w.peers, ","), question.family) {

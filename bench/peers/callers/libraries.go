@@ -1,22 +1,17 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
-	"io"
-	"net/http"
+	"net"
+	"sync"
 
 	etcd "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 
+	"lockd/bench/peers/floor"
 	"lockd/client"
 )
-
-// maxIdleConns lets each caller keep its connection. The default of net/http is two for each host.
-const maxIdleConns = 10_000
 
 // lockdLibrary shares one client among all callers.
 type lockdLibrary struct {
@@ -67,60 +62,23 @@ func (l *etcdLibrary) caller(_ context.Context, _ int, contended bool) cycle {
 
 func (l *etcdLibrary) witnessLost() bool { return l.session.Ctx().Err() != nil }
 
-// httpLibrary spreads its callers over the nodes. Each lock has a TTL, and no session to renew.
-type httpLibrary struct {
-	client *http.Client
-	addrs  []string
+// floorLibrary sends two commands for a cycle. Its callers take turns, so it is for one.
+type floorLibrary struct {
+	mu   sync.Mutex
+	conn net.Conn
 }
 
-func openHTTP(_ context.Context, addrs []string) library {
-	return &httpLibrary{&http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: maxIdleConns}}, addrs}
+func openFloor(_ context.Context, addrs []string) library {
+	return &floorLibrary{conn: must(net.Dial("tcp", addrs[0]))}
 }
 
-// lockRequest is the body of an acquire or of a release.
-type lockRequest struct {
-	Ref   string `json:"ref"`
-	RunID string `json:"run_id"`
-	TTL   string `json:"ttl,omitzero"`
-	Token uint64 `json:"token,omitzero"`
-}
-
-func (l *httpLibrary) caller(_ context.Context, i int, _ bool) cycle {
-	url := l.addrs[i%len(l.addrs)] + "/v1/locks/"
-	run := fmt.Sprint("caller-", i)
-	return func(_ context.Context, name string) error {
-		token, err := l.post(url+"acquire", lockRequest{Ref: name, RunID: run, TTL: "15s"})
-		if err != nil {
-			return err
-		}
-		_, err = l.post(url+"release", lockRequest{Ref: name, RunID: run, Token: token})
-		return err
+func (l *floorLibrary) caller(context.Context, int, bool) cycle {
+	command := make([]byte, floor.CommandBytes)
+	return func(context.Context, string) error {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		return errors.Join(floor.Send(l.conn, command), floor.Send(l.conn, command))
 	}
 }
 
-// post returns the fencing token in the response.
-func (l *httpLibrary) post(url string, request lockRequest) (uint64, error) {
-	response, err := l.client.Post(url, "application/json", bytes.NewReader(must(json.Marshal(request))))
-	if err != nil {
-		return 0, err
-	}
-	defer response.Body.Close()
-	var result struct {
-		Code  string
-		Locks []struct{ Token uint64 }
-	}
-	body := must(io.ReadAll(response.Body))
-	err = json.Unmarshal(body, &result)
-	switch {
-	case result.Code == "not_held":
-		return 0, errLost
-	case response.StatusCode != http.StatusOK:
-		return 0, fmt.Errorf("%s: %s", url, body)
-	case len(result.Locks) == 0:
-		return 0, err
-	}
-	return result.Locks[0].Token, err
-}
-
-// witnessLost is false: net/http renews nothing, so this library holds no such lock.
-func (l *httpLibrary) witnessLost() bool { return false }
+func (l *floorLibrary) witnessLost() bool { return false }

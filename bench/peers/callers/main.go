@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"lockd/bench/peers/floor"
 )
 
 // ttl is short enough for a lease to run out within a measurement.
@@ -30,9 +32,15 @@ type library interface {
 }
 
 func main() {
-	libraries := map[string]func(context.Context, []string) library{"lockd": openLockd, "http": openHTTP, "etcd": openEtcd}
+	if len(os.Args) >= 4 && os.Args[1] == "serve-floor" {
+		log.Fatal(floor.Serve(os.Args[2], os.Args[3], os.Args[4:]))
+	}
+	libraries := map[string]func(context.Context, []string) library{
+		"lockd": openLockd, "etcd": openEtcd, "floor": openFloor,
+		"http": openHTTP(lockdCycle), "gateway": openHTTP(gatewayCycle), "consul": openHTTP(consulCycle),
+	}
 	if len(os.Args) != 2 || libraries[os.Args[1]] == nil {
-		log.Fatal("usage: callers lockd|http|etcd")
+		log.Fatal("usage: callers lockd|etcd|floor|http|gateway|consul")
 	}
 	ctx := context.Background()
 	lib := libraries[os.Args[1]](ctx, strings.Split(os.Getenv("LOCKD_ADDR"), ","))
