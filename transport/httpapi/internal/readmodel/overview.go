@@ -89,17 +89,17 @@ func (t *tableReader) overview(q *OverviewQuery) *api.Overview {
 	} else if q.Pools && q.Search+q.Prefix == "" {
 		rows = t.withPoolsMerged(rows)
 	}
-	slices.SortFunc(rows, func(a, b overviewRow) int { return compareRows(&a, &b, q.Order) })
 	page := &api.Overview{Total: len(rows), Partial: partial}
+	first := firstRows(rows, q.Skip+q.Limit, q.Order)
 	t.addAttention(page, attention)
 	t.addFreezes(page, q)
 	t.addTroubledResources(page, q)
 	t.size = 0
-	for _, row := range rows[min(q.Skip, len(rows)):] {
-		if len(page.Names) == q.Limit || t.isFull() {
+	for _, row := range first[min(q.Skip, len(first)):] {
+		if t.isFull() {
 			break
 		}
-		page.Names = append(page.Names, t.summary(row))
+		page.Names = append(page.Names, t.summary(*row))
 	}
 	for _, x := range above {
 		page.Above = append(page.Above, t.summary(overviewRow{Summary: x}))
@@ -210,6 +210,26 @@ func oneLevel(rows []overviewRow, prefix string) (level []overviewRow) {
 		}
 	}
 	return level
+}
+
+// firstRows returns the first count of rows in that order. Most rows take one comparison, with the last of the best so far.
+func firstRows(rows []overviewRow, count int, order api.Order) (first []*overviewRow) {
+	var last *overviewRow
+	trim := func() {
+		slices.SortFunc(first, func(a, b *overviewRow) int { return compareRows(a, b, order) })
+		first = first[:min(len(first), count)]
+	}
+	for i := range rows {
+		if last == nil || compareRows(&rows[i], last, order) < 0 {
+			first = append(first, &rows[i])
+		}
+		if count > 0 && len(first)/2 == count {
+			trim()
+			last = first[count-1]
+		}
+	}
+	trim()
+	return first
 }
 
 func compareRows(a, b *overviewRow, order api.Order) int {
