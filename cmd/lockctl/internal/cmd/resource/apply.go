@@ -85,7 +85,7 @@ func (o *applyOptions) run(_ context.Context, c *cmdutil.Call) error {
 	if err := changeResources(c, stored, wanted, o.dryRun); err != nil {
 		return err
 	}
-	sayIfNested(c, stored, wanted)
+	sayIfNested(c, below, stored, wanted)
 	return nil
 }
 

@@ -5,10 +5,11 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"path"
 	"slices"
-	"strings"
 
 	"lockd/api"
+	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/cmdutil"
 	"lockd/cmd/lockctl/internal/render"
@@ -79,30 +80,30 @@ func changeResources(
 	return printChanges(c, changes, nil)
 }
 
-// sayIfNested says if a resource that wanted adds to stored is above or below another one.
-func sayIfNested(c *cmdutil.Call, stored map[string]api.Resource, wanted map[string]api.Labels) {
+// readResource returns the zero value if ref is not a resource. It spares the list of those below ref.
+func readResource(ctx context.Context, c *cmdutil.Call, ref string) (api.Resource, error) {
+	list, err := c.Cluster.ResourceList(ctx, ref, nil, client.Most(1))
+	if err != nil || len(list.Resources) == 0 || list.Resources[0].Ref != ref {
+		return api.Resource{}, err
+	}
+	return list.Resources[0], nil
+}
+
+// sayIfNested says if a resource that wanted adds to stored is above or below another one. Both are at and below top.
+func sayIfNested(c *cmdutil.Call, top string, stored map[string]api.Resource, wanted map[string]api.Labels) {
 	isNew := func(ref string) bool { return wanted[ref] != nil && stored[ref].Ref == "" }
-	exists, tops := make(map[string]bool), make(map[string]bool)
-	for ref := range wanted {
-		if isNew(ref) {
-			top, _, _ := strings.Cut(ref, "/")
-			tops[top] = true
-		}
-	}
-	if len(tops) == 0 {
+	if !slices.ContainsFunc(slices.Collect(maps.Keys(wanted)), isNew) {
 		return
-	}
-	tree := "" // stored lacks what is above the command's own reference
-	if len(tops) == 1 {
-		tree = slices.Collect(maps.Keys(tops))[0]
 	}
 	ctx, cancel := c.WithTimeout(c.Untimed, 0)
 	defer cancel()
-	around, _ := storedResources(ctx, c, tree) // a failure only costs a part of the note
-	for _, known := range []map[string]api.Resource{stored, around} {
-		for ref := range known {
-			exists[ref] = true
-		}
+	exists := make(map[string]bool)
+	for above := path.Dir(top); above != "."; above = path.Dir(above) {
+		x, _ := readResource(ctx, c, above) // a failure only costs a part of the note
+		exists[above] = x.Ref != ""
+	}
+	for ref := range stored {
+		exists[ref] = true
 	}
 	for ref, labels := range wanted {
 		exists[ref] = labels != nil

@@ -22,16 +22,16 @@ func Remove() *cmdutil.Command {
 }
 
 func removeResources(ctx context.Context, c *cmdutil.Call) error {
-	stored, err := storedResources(ctx, c, "")
-	if err != nil {
-		return err
-	}
-	wanted := make(map[string]api.Labels)
+	stored, wanted := make(map[string]api.Resource), make(map[string]api.Labels)
 	for _, ref := range locks.Distinct(c.Args) {
-		if _, found := stored[ref]; !found {
+		x, err := readResource(ctx, c, ref)
+		if err != nil {
+			return err
+		}
+		if x.Ref == "" {
 			return exit.With(exit.Refused, fmt.Errorf("%s is not a resource; nothing was removed", render.Name(ref)))
 		}
-		wanted[ref] = nil
+		stored[ref], wanted[ref] = x, nil
 	}
 	return changeResources(c, stored, wanted, false)
 }

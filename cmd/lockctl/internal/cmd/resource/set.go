@@ -79,7 +79,7 @@ func (o *setOptions) run(ctx context.Context, c *cmdutil.Call) error {
 	if old := stored[ref].Expect; change.Expect != nil && old != 0 {
 		c.Out.Say("this replaced --expect %s of %s", render.Expect(old), render.Name(ref))
 	}
-	defer sayIfNested(c, stored, map[string]api.Labels{ref: change.After})
+	defer sayIfNested(c, ref, stored, map[string]api.Labels{ref: change.After})
 	return printChanges(c, []resourceChange{change}, nil)
 }
 
