@@ -36,14 +36,14 @@ type sweepRow struct {
 	lost, connections sweepFigures
 }
 
-// sweepRows has the highest figures of 25 runs. Each figure covers 55 holders.
+// sweepRows has the highest figures of 25 runs, or less. Each figure covers 55 holders.
 var sweepRows = []sweepRow{
-	{"program", dialRefused, sweepFigures{2, 4, 9, 13, 32, 55}, sweepFigures{55, 129, 160, 195, 235, 315}},
-	{"program", dialLost, sweepFigures{0, 5, 6, 11, 21, 55}, sweepFigures{105, 125, 125, 165, 195, 320}},
-	{"program", dialSwallowed, sweepFigures{0, 8, 19, 21, 21, 55}, sweepFigures{65, 120, 115, 140, 150, 270}},
-	{"job", dialRefused, sweepFigures{0, 3, 11, 23, 26, 34}, sweepFigures{55, 262, 306, 333, 360, 380}},
-	{"job", dialLost, sweepFigures{0, 5, 11, 22, 24, 33}, sweepFigures{282, 440, 443, 463, 431, 455}},
-	{"job", dialSwallowed, sweepFigures{0, 1, 32, 32, 32, 33}, sweepFigures{55, 225, 316, 316, 316, 322}},
+	{"program", dialRefused, sweepFigures{0, 1, 2, 5, 14, 24}, sweepFigures{55, 57, 61, 85, 114, 163}},
+	{"program", dialLost, sweepFigures{0, 1, 2, 6, 12, 21}, sweepFigures{55, 57, 60, 82, 134, 186}},
+	{"program", dialSwallowed, sweepFigures{0, 2, 6, 21, 21, 21}, sweepFigures{55, 57, 61, 95, 144, 178}},
+	{"job", dialRefused, sweepFigures{0, 0, 1, 11, 22, 27}, sweepFigures{55, 56, 71, 91, 129, 166}},
+	{"job", dialLost, sweepFigures{0, 0, 0, 11, 20, 22}, sweepFigures{60, 60, 74, 95, 150, 168}},
+	{"job", dialSwallowed, sweepFigures{0, 1, 11, 11, 32, 33}, sweepFigures{55, 58, 66, 96, 162, 162}},
 }
 
 // The client chooses its nodes and its pauses at random, so a run may exceed sweepRows by this much.
