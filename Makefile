@@ -260,7 +260,7 @@ bench-clients: build ## compare each client with the usual peer of its language;
 	$(BUILD_ETCD)
 	bench/peers/callers/build.sh
 	cd bench/peers && $(GO) build -o ../../bin/peers/peers .
-	cd bench/peers && ../../bin/peers/peers -peers etcd,zookeeper -workloads C1,C2,J1,J5 -clients 1,64,1024 \
+	cd bench/peers && ../../bin/peers/peers -peers etcd,zookeeper,consul -workloads C1,C2,J1,J5 -clients 1,64,1024 \
 		-seconds 1.5 -java-warm-up 60s -title 'The speed of the clients' -markdown ../../docs/bench/clients.md $(PEERSFLAGS)
 
 compare-clients: ## print what got worse in the clients since the last release (root, 20 minutes; OLD=VERSION, NEW=VERSION: other builds; CASE=REGEXP: some cells)
@@ -268,6 +268,11 @@ compare-clients: ## print what got worse in the clients since the last release (
 	test/clients/install.sh "$(CURDIR)/build/clients" --if-changed
 	cd test/clients && LOCKD_DRIVERS="$(CURDIR)/build/clients" $(TEST) -timeout 3h \
 		-run 'TestNothingIsWorse/($(CASE))' -old '$(OLD)' -new '$(NEW)'
+
+compare-speed: ## time each command, route and view on 100 and 10 000 names, beside the last release (OLD='0.9.0 0.10.0': others; CASE=REGEXP: some rows)
+	$(NEED_TOOLS)
+	cd test/tools/browser && $(TEST) -run TestTheOldReleasesBuild -old '$(OLD)'
+	cd test/tools/browser && $(TEST) -timeout 1h -exec ./own-network.sh -run TestNoFeatureIsSlower -old '$(OLD)' -rows '$(CASE)'
 
 bench-peers: build ## compare lockd with etcd, ZooKeeper and Redis (22 minutes)
 	$(NEED_TOOLS) || echo "Without them, run: make bench-peers PEERSFLAGS='-peers etcd'"
