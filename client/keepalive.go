@@ -52,7 +52,9 @@ func (s *session) untilKeepalive() time.Duration {
 
 // renew sends a keepalive until a node decides it. left returns how long that may still take. sent, on the client's
 // clock, is when the copy left that the node has responded to.
-func (s *session) renew(ctx context.Context, left func() time.Duration) (_ *api.SessionKept, sent time.Duration, _ error) {
+func (s *session) renew(
+	ctx context.Context, left func() time.Duration,
+) (_ *api.SessionKept, sent time.Duration, _ error) {
 	c, r := s.c, newKeepalive(s.id)
 	r.isRenewal = true
 	defer c.noteConnected()

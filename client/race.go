@@ -75,8 +75,8 @@ type finish struct {
 	err      error
 }
 
-// run begins at first, and returns the finish with a final outcome, and that outcome's error. If ctx is done, or no node
-// will accept the request, it returns x.failed.
+// run begins at first, and returns the finish with a final outcome, and that outcome's error. If ctx is done, or no
+// node will accept the request, it returns x.failed.
 func (x *race) run(ctx context.Context, first *node) (finish, error) {
 	x.connected, x.finished, x.next = make(chan connection), make(chan finish), time.NewTimer(x.maxPause)
 	defer x.next.Stop()

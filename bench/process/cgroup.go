@@ -10,8 +10,8 @@ import (
 // cpuPeriod is the kernel's default period of a CPU limit, in microseconds.
 const cpuPeriod = 100_000
 
-// limitCPU moves a process into a new cgroup with that many cores, unless that is zero. Call remove when the process has
-// exited, even after an error.
+// limitCPU moves a process into a new cgroup with that many cores, unless that is zero. Call remove when the process
+// has exited, even after an error.
 func limitCPU(pid int, cores float64) (remove func(), err error) {
 	if cores == 0 {
 		return func() {}, nil

@@ -34,7 +34,7 @@ func findFleetFault(flag string) (fleetFault, error) {
 	return fleetFaults[i], nil
 }
 
-// measureFaults takes the fleet through the faults of F1, and records the locks and the connections that each one costs.
+// measureFaults takes the fleet through the faults of F1, and records the locks and connections that each costs.
 func (f *fleet) measureFaults(ctx context.Context) error {
 	before, err := f.stats()
 	if err != nil {

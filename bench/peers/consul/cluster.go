@@ -41,7 +41,8 @@ func (d Driver) Start(ctx context.Context, site system.Site) (system.Service, er
 		return nil, err
 	}
 	c := &cluster{path: d.Path, dir: site.Dir, port: port}
-	if c.Group, err = process.StartGroup(ctx, process.Layout{Size: nodes, Command: c.command, Ready: c.ready}); err != nil {
+	c.Group, err = process.StartGroup(ctx, process.Layout{Size: nodes, Command: c.command, Ready: c.ready})
+	if err != nil {
 		return nil, err
 	}
 	return c, nil

@@ -288,7 +288,9 @@ func (t *Transport) Probe(ctx context.Context, node string, urgent bool) (*Respo
 }
 
 // probe is Probe over s, or by HTTP if that is nil.
-func (t *Transport) probe(ctx context.Context, node string, s *stream, urgent bool, asked time.Time) (*Response, error) {
+func (t *Transport) probe(
+	ctx context.Context, node string, s *stream, urgent bool, asked time.Time,
+) (*Response, error) {
 	switch {
 	case s == nil:
 		return t.doHTTP(ctx, node, &Request{Method: http.MethodGet, Path: "/livez", Urgent: urgent})

@@ -288,7 +288,8 @@ export class Cluster {
         const timeoutMs = attemptMs * (attempts > nodes ? 2 : 1);
         const dialMs = this.choice.dialMs(attempts);
         const won = race ? await this.#run(race, address, request, sent) : {
-          address, sent, body: await this.#attempt(address, { pollMs, dialMs, ...request }, timeoutMs, deadline, options),
+          address, sent,
+          body: await this.#attempt(address, { pollMs, dialMs, ...request }, timeoutMs, deadline, options),
         };
         if (!won) {
           if (tried.add(address).size >= this.#nodes().length) tried.clear();
@@ -332,7 +333,7 @@ export class Cluster {
     }
   }
 
-  /** Adds an attempt to race. It returns the winner, whose node the client then keeps, or undefined if there is none yet. */
+  /** Adds an attempt to race. It returns the winner, if there is one, and the client then keeps its node. */
   async #run(race: Race, address: string, request: Request, sent: number): Promise<Served | undefined> {
     const attempt = new Attempt(address, request);
     const won = await race.run({ attempt, sent }, (each) => this.#transport.send(each));

@@ -212,7 +212,7 @@ func oneLevel(rows []overviewRow, prefix string) (level []overviewRow) {
 	return level
 }
 
-// firstRows returns the first count of rows in that order. Most rows take one comparison, with the last of the best so far.
+// firstRows returns the first count of rows in that order. Most are compared only with the last of the best so far.
 func firstRows(rows []overviewRow, count int, order api.Order) (first []*overviewRow) {
 	var last *overviewRow
 	trim := func() {
