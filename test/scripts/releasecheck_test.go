@@ -46,7 +46,8 @@ func (c clone) checkRuns(tier, want string) {
 	}
 }
 
-const minorSuites = "ci, system, jobs, search, fuzz, sim, e2e, compare-clients, clients, fault, race-packages, interop, virtual"
+const minorSuites = "ci, system, compare-speed, jobs, search, fuzz, sim, e2e, compare-clients, " +
+	"clients, fault, race-packages, interop, virtual"
 
 func TestTheReleaseCheckResumesAfterAFailureOrAnInterruption(t *testing.T) {
 	c := newReleaseClone(t)

@@ -209,7 +209,8 @@ func (t *Transport) openStream(ctx context.Context, node string, o *opening) (*s
 	t.background.Go(s.writeLoop)
 	t.background.Go(s.heartbeatLoop)
 	// Any answer will do. Nodes refuse this path on a stream at once.
-	defer t.limit(o, max(silenceTimeout, trialFactor*time.Since(began))).Stop()
+	trial := t.limit(o, max(silenceTimeout, trialFactor*time.Since(began)))
+	defer trial.Stop()
 	if _, err := s.do(ctx, &Request{Method: http.MethodGet, Path: "/livez", Patient: true}); err != nil {
 		s.fail(err)
 		return nil, cmp.Or(context.Cause(ctx), errNoStream)
