@@ -80,15 +80,6 @@ func changeResources(
 	return printChanges(c, changes, nil)
 }
 
-// readResource returns the zero value if ref is not a resource. It spares the list of those below ref.
-func readResource(ctx context.Context, c *cmdutil.Call, ref string) (api.Resource, error) {
-	list, err := c.Cluster.ResourceList(ctx, ref, nil, client.Most(1))
-	if err != nil || len(list.Resources) == 0 || list.Resources[0].Ref != ref {
-		return api.Resource{}, err
-	}
-	return list.Resources[0], nil
-}
-
 // sayIfNested says if a resource that wanted adds to stored is above or below another one. Both are at and below top.
 func sayIfNested(c *cmdutil.Call, top string, stored map[string]api.Resource, wanted map[string]api.Labels) {
 	isNew := func(ref string) bool { return wanted[ref] != nil && stored[ref].Ref == "" }
@@ -99,8 +90,8 @@ func sayIfNested(c *cmdutil.Call, top string, stored map[string]api.Resource, wa
 	defer cancel()
 	exists := make(map[string]bool)
 	for above := path.Dir(top); above != "."; above = path.Dir(above) {
-		x, _ := readResource(ctx, c, above) // a failure only costs a part of the note
-		exists[above] = x.Ref != ""
+		list, err := c.Cluster.ResourceList(ctx, above, nil, client.Most(1)) // a failure only costs a part of the note
+		exists[above] = err == nil && len(list.Resources) > 0 && list.Resources[0].Ref == above
 	}
 	for ref := range stored {
 		exists[ref] = true

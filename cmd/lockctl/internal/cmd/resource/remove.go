@@ -3,6 +3,7 @@ package resource
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"lockd/api"
 	"lockd/cmd/lockctl/internal/cmdutil"
@@ -22,16 +23,28 @@ func Remove() *cmdutil.Command {
 }
 
 func removeResources(ctx context.Context, c *cmdutil.Call) error {
-	stored, wanted := make(map[string]api.Resource), make(map[string]api.Labels)
-	for _, ref := range locks.Distinct(c.Args) {
-		x, err := readResource(ctx, c, ref)
-		if err != nil {
-			return err
-		}
-		if x.Ref == "" {
+	refs := locks.Distinct(c.Args)
+	stored, err := storedResources(ctx, c, commonTree(refs))
+	if err != nil {
+		return err
+	}
+	wanted := make(map[string]api.Labels)
+	for _, ref := range refs {
+		if _, found := stored[ref]; !found {
 			return exit.With(exit.Refused, fmt.Errorf("%s is not a resource; nothing was removed", render.Name(ref)))
 		}
-		stored[ref], wanted[ref] = x, nil
+		wanted[ref] = nil
 	}
 	return changeResources(c, stored, wanted, false)
+}
+
+// commonTree returns the lowest reference that covers all refs, or "".
+func commonTree(refs []string) string {
+	tree := refs[0]
+	for _, ref := range refs {
+		for tree != "" && !locks.Covers(tree, ref) {
+			tree = tree[:max(0, strings.LastIndex(tree, "/"))]
+		}
+	}
+	return tree
 }
