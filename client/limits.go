@@ -32,6 +32,10 @@ const (
 	// was open already, and after handshakeTime if it is new. dialTime and handshakeTime double.
 	dialTime      = 750 * time.Millisecond
 	handshakeTime = 4500 * time.Millisecond
+	// maxHandshakeTime ends that doubling, so that a holder learns of a break within maxStopping after an outage.
+	maxHandshakeTime = 2 * handshakeTime
+	// maxRunners bounds the connections of a race. The oldest is then about a minute old, or its lease is running out.
+	maxRunners = 8
 	// The time left is divided by handshakeParts for the longest wait for a runner with a connection, and by pauseParts
 	// for any other wait. minRaceWait bounds race.minWait from below.
 	handshakeParts = 2

@@ -39,6 +39,8 @@ type race struct {
 	runners []*runner
 	pacer   *runner
 	next    *time.Timer
+	// again fires when the nodes that have failed are due. It is nil unless pacer is at a node that is slow already.
+	again <-chan time.Time
 	// asked are the nodes that have had their turn in this round.
 	asked []*node
 	// rounds counts the rounds that are over, dials the runners since the last connection, and handshakes the new
@@ -59,6 +61,8 @@ type runner struct {
 	// sent, on the client's clock, is when the request last left.
 	sent        atomic.Int64
 	isConnected bool
+	// isAside says that it asks a node that has failed, without delaying the next runner.
+	isAside bool
 	// refusals counts how often the node could not serve. hasRefused says that it did so since the last runner began.
 	refusals   int
 	hasRefused bool
@@ -89,6 +93,8 @@ func (x *race) run(ctx context.Context, first *node) (finish, error) {
 				x.c.warnNoNode(x.path)
 			}
 			x.startNext(ctx)
+		case <-x.again:
+			x.askFailedNodes(ctx)
 		case news := <-x.connected:
 			x.noteConnection(news)
 		case f := <-x.finished:
@@ -118,7 +124,7 @@ func (x *race) pause(first time.Duration, times int) time.Duration {
 	return min(x.doubled(first, times, pauseParts), x.maxPause)
 }
 
-// start adds a runner.
+// start adds a runner, and makes it the pacer.
 func (x *race) start(ctx context.Context, at *node) {
 	dialing := 0
 	x.stop(func(other *runner) bool { // the oldest dial may only be slow, and the new one replaces any other
@@ -127,6 +133,34 @@ func (x *race) start(ctx context.Context, at *node) {
 		}
 		return !other.isConnected && dialing > 1
 	}, false)
+	x.again = nil
+	if x.isAsking(at) {
+		x.again = time.After(x.pause(dialTime, 0))
+	}
+	x.asked, x.pacer = append(x.asked, at), x.addRunner(ctx, at)
+	x.next.Reset(x.pause(dialTime, x.dials))
+	x.dials++
+}
+
+// askFailedNodes keeps a node that hangs from hiding the return of the others.
+func (x *race) askFailedNodes(ctx context.Context) {
+	for _, e := range x.failed.nodes {
+		if !e.outcome.permanent && !x.isAsking(e.at) {
+			x.addRunner(ctx, e.at).isAside = true
+		}
+	}
+	x.again = time.After(x.pause(dialTime, 0))
+}
+
+func (x *race) isAsking(at *node) bool {
+	return slices.ContainsFunc(x.runners, func(r *runner) bool { return r.at == at })
+}
+
+func (x *race) addRunner(ctx context.Context, at *node) *runner {
+	if len(x.runners) >= maxRunners {
+		oldest := x.runners[0]
+		x.stop(func(r *runner) bool { return r == oldest }, true)
+	}
 	r := &runner{at: at}
 	r.ctx, r.cancel = context.WithCancel(ctx)
 	var beside []*wire.Line
@@ -136,10 +170,9 @@ func (x *race) start(ctx context.Context, at *node) {
 	r.line = x.c.wire.NewLine(at.route, beside, func(isNew bool) {
 		chans.Send(r.ctx, x.connected, connection{r, isNew})
 	})
-	x.runners, x.asked, x.pacer = append(x.runners, r), append(x.asked, at), r
-	x.next.Reset(x.pause(dialTime, x.dials))
-	x.dials++
+	x.runners = append(x.runners, r)
 	x.sendAfter(r, 0)
+	return r
 }
 
 func (x *race) sendAfter(r *runner, pause time.Duration) {
@@ -181,16 +214,16 @@ func (x *race) startNext(ctx context.Context) {
 // noteConnection gives a runner with a connection its time. The others stop dialing, so that the end of an outage
 // costs one handshake.
 func (x *race) noteConnection(news connection) {
-	if news.ctx.Err() != nil {
+	if news.isConnected = true; news.ctx.Err() != nil || news.isAside {
 		return
 	}
-	news.isConnected, x.pacer, x.dials = true, news.runner, 0
+	x.pacer, x.dials = news.runner, 0
 	x.stop(func(r *runner) bool { return !r.isConnected }, false)
 	if !news.isNew {
 		x.next.Reset(x.doubled(firstTimeout, 0, handshakeParts))
 		return
 	}
-	x.next.Reset(x.doubled(handshakeTime, x.handshakes, handshakeParts))
+	x.next.Reset(min(x.doubled(handshakeTime, x.handshakes, handshakeParts), maxHandshakeTime))
 	x.handshakes++
 }
 
@@ -217,7 +250,7 @@ func (x *race) noteFinish(f finish) outcome {
 		return o
 	}
 	x.stop(func(r *runner) bool { return r == f.runner }, false)
-	if x.pacer != nil && x.pacer != f.runner {
+	if f.isAside || x.pacer != nil && x.pacer != f.runner {
 		return o
 	}
 	x.pacer, x.dials = nil, max(0, x.dials-1)

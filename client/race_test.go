@@ -23,8 +23,10 @@ func (f *fake) keepaliveTimes() (times []time.Duration) {
 func TestAKeepaliveAddsConnectionsAtDoublingIntervalsThatTheLeaseBounds(t *testing.T) {
 	const ms = time.Millisecond
 	for ttl, want := range map[time.Duration][]time.Duration{
-		testTTL:     {0, 2500 * ms, 5500 * ms, 7000 * ms, 7750 * ms, 8250 * ms},
-		time.Minute: {0, 2500 * ms, 7000 * ms, 16000 * ms, 34000 * ms, 43500 * ms, 48250 * ms, 50625 * ms, 52625 * ms},
+		testTTL: {0, 2500 * ms, 5500 * ms, 7000 * ms, 7750 * ms, 8250 * ms},
+		time.Minute: {
+			0, 2500 * ms, 7000 * ms, 16000 * ms, 25000 * ms, 34000 * ms, 43000 * ms, 48000 * ms, 50500 * ms, 52500 * ms,
+		},
 	} {
 		testenv.Bubble(t, func(t *testing.T) {
 			f := newFake(t)
@@ -150,4 +152,21 @@ func TestAKeepaliveHasTwoDialsAtMost(t *testing.T) {
 		}
 		_ = c.Close(t.Context()) // no node responds
 	})
+}
+
+func TestANodeThatHangsDoesNotHideTheReturnOfTheOthers(t *testing.T) {
+	for outage := 20 * time.Second; outage < 40*time.Second; outage += 1700 * time.Millisecond {
+		withDefaultTTL(t, func(t *testing.T, f *fake, _ *Client, g *Guard) {
+			mended := time.Now().Add(outage)
+			f.react(func(r *request) reaction {
+				if r.node == 0 {
+					return neverAnswer(r)
+				}
+				return reaction{cutBefore: r.at.Before(mended)}
+			})
+			if time.Sleep(outage + time.Second); g.Left() < 55*time.Second {
+				t.Errorf("a second after an outage of %v, %v are left", outage, g.Left())
+			}
+		})
+	}
 }

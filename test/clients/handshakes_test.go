@@ -42,3 +42,29 @@ func outlastsSlowHandshakes(x *trial) {
 	x.Await(patience, "further keepalives", func() bool { return count(keepalives) > before })
 	holder.tell("check").want("valid 1")
 }
+
+// findsNodesBesideOneThatHangs has a long lease, and so could wait long for the node that hangs.
+func findsNodesBesideOneThatHangs(x *trial) {
+	var links []*real.Proxy
+	var urls []string
+	for _, n := range x.Nodes {
+		link := real.StartProxy(x.T, hostOf(n))
+		links, urls = append(links, link), append(urls, "http://"+link.Addr())
+	}
+	x.env = append(x.env, "LOCKD_ADDR="+strings.Join(urls, ","))
+	holder := x.hold(job{TTL: longTTL})
+	links[0].Drop()
+	for _, link := range links[1:] {
+		link.Refuse(true)
+		link.Reset()
+	}
+	x.idle(17 * time.Second) // by then, the node that hangs has one of its longest turns
+	keepalives := func() int { return requestsAt(x.Nodes[1], "keepalive") + requestsAt(x.Nodes[2], "keepalive") }
+	before := keepalives()
+	for _, link := range links[1:] {
+		link.Refuse(false)
+	}
+	// The long form has the machine for itself, and so can tell whether the client waits for the end of that turn.
+	x.Await(real.ByLength(3*time.Second, 12*time.Second), "a keepalive", func() bool { return keepalives() > before })
+	holder.tell("check").want("valid 1")
+}

@@ -63,6 +63,7 @@ var scenarios = []struct {
 	{name: "threads exclude each other while leaders die", run: func(x *trial) { excludesUnderKills(x, 4) }},
 	{name: "a crowd takes turns while leaders die", run: func(x *trial) { excludesUnderKills(x, 48) }},
 	{name: "outlasts slow handshakes with few connections", run: outlastsSlowHandshakes, closed: true},
+	{name: "finds the nodes that return beside one that hangs", run: findsNodesBesideOneThatHangs},
 	{name: "repeats a command exactly once", run: repeatsOnce},
 	{name: "uses the leader only while it is busy", run: usesLeaderWhileBusy},
 	{name: "leaves a far follower only while it loops", run: leavesFarFollowerWhileLooping},

@@ -280,8 +280,10 @@ class Caller:
             headers = self.cluster.headers()  # it may change the addresses
             if race.tried.issuperset(self.cluster.addresses):
                 race.tried.clear()
-            address = self.choice.pick_untried(race.tried) if race.tried else self._pick(call)
-            runner = await race.run(Runner(address, now(), headers, self._exchange(address, call, headers, None)))
+            aside = race.aside()
+            address = aside or (self.choice.pick_untried(race.tried) if race.tried else self._pick(call))
+            latest = Runner(address, now(), headers, self._exchange(address, call, headers, None))
+            runner = await race.run(latest, is_aside=bool(aside))
             if not runner:
                 self.cluster.add_lanes(count_lanes)
                 close_idle(self.pool)  # they may be silent, too

@@ -19,7 +19,7 @@ from ._worker import TICK, worker
 # A proxy may answer pings itself, so the probe is a request. Nodes answer it without their leader.
 PROBE_PATH = "/v1/runs?run_id=probe&consistency=stale"
 PROBE_EVERY = 1.0
-MAX_HANDSHAKE = 20.0
+MAX_HANDSHAKE = 10.0
 
 T = TypeVar("T")
 
@@ -58,7 +58,7 @@ async def use_stream(caller: Caller, sessions: Callable[[], list[Session]]) -> N
         try:
             while not work.done():
                 await asyncio.wait([work], timeout=ATTEMPT)
-                if not work.done() and (now() > end or not sessions() or address != caller.choice.pick()):
+                if not work.done() and (now() >= end or not sessions() or address != caller.choice.pick()):
                     raise asyncio.TimeoutError()
             return work.result()
         finally:

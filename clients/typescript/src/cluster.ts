@@ -279,7 +279,8 @@ export class Cluster {
       signal?.throwIfAborted();
       this.#refresh();
       const token = this.#token;
-      const address = this.choice.pick(tried, request.pool === "commands" ? this.#transport.leader : "");
+      const aside = race?.aside();
+      const address = aside ?? this.choice.pick(tried, request.pool === "commands" ? this.#transport.leader : "");
       let nodes = this.choice.all.length;
       const sent = now();
       // After a failure, a prompt "queued" shows that the outage is over.
@@ -287,12 +288,12 @@ export class Cluster {
       try {
         const timeoutMs = attemptMs * (attempts > nodes ? 2 : 1);
         const dialMs = this.choice.dialMs(attempts);
-        const won = race ? await this.#run(race, address, request, sent) : {
+        const won = race ? await this.#run(race, new Attempt(address, request), sent, Boolean(aside)) : {
           address, sent,
           body: await this.#attempt(address, { pollMs, dialMs, ...request }, timeoutMs, deadline, options),
         };
         if (!won) {
-          if (tried.add(address).size >= this.#nodes().length) tried.clear();
+          if (!aside && tried.add(address).size >= this.#nodes().length) tried.clear();
           continue;
         }
         deadline.noteAnswer();
@@ -323,7 +324,7 @@ export class Cluster {
         const isNodesFault = !isRefused(error, "overloaded") && !isOutOfFiles(error);
         if (isNodesFault) this.choice.noteFailure(address);
       }
-      if (tried.add(address).size >= nodes) tried.clear();
+      if (!aside && tried.add(address).size >= nodes) tried.clear();
       if (!deadline.allowsRetry() || count(/CERT|SIGNATURE/) === nodes) {
         throw new Unavailable(["no node is available", ...[...failures].map(([node, failure]) => `${withoutLane(node)}: ${failure.message || failure.code}`)].join("; "));
       }
@@ -334,9 +335,8 @@ export class Cluster {
   }
 
   /** Adds an attempt to race. It returns the winner, if there is one, and the client then keeps its node. */
-  async #run(race: Race, address: string, request: Request, sent: number): Promise<Served | undefined> {
-    const attempt = new Attempt(address, request);
-    const won = await race.run({ attempt, sent }, (each) => this.#transport.send(each));
+  async #run(race: Race, attempt: Attempt, sent: number, isAside: boolean): Promise<Served | undefined> {
+    const won = await race.run({ attempt, sent }, isAside, (each) => this.#transport.send(each));
     if (!won) {
       this.#transport.silence.noteTimeout(attempt);
       return undefined;

@@ -130,16 +130,20 @@ final class Cluster {
         var tried = new HashSet<Node>();
         for (int attempts = 1;; attempts++) {
             Attempt attempt = attempts == 1 ? call.sent : null;
+            Node aside = call.race == null ? null : call.race.aside();
             if (attempt == null) {
                 call.cancellation.check();
                 if (threads.isStopped()) {
                     throw LockdClient.closed();
                 }
-                attempt = newAttempt(call, mayUseLeader, tried, attempts);
+                attempt = aside == null ? newAttempt(call, mayUseLeader, tried, attempts)
+                        : new Attempt(this, aside, call, null, call.attemptMs);
             }
             if (call.race != null) {
-                addToRound(tried, attempt.node);
-                attempt = call.race.run(attempt);
+                if (aside == null) {
+                    addToRound(tried, attempt.node);
+                }
+                attempt = call.race.run(attempt, aside != null);
                 if (attempt == null) {
                     continue;
                 }

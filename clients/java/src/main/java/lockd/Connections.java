@@ -26,7 +26,7 @@ final class Connections {
     /** How long a new client waits for a TCP connection while other nodes are untried. */
     private static final int FIRST_DIAL_MS = 500;
     /** For the stream that watches the locks. A node is slow while a fleet reconnects. */
-    static final long MAX_HANDSHAKE_MS = 20_000;
+    static final long MAX_HANDSHAKE_MS = 10_000;
     private static final Duration TRIAL = Duration.ofSeconds(5);
 
     private final Settings settings;

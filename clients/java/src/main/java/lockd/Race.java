@@ -1,7 +1,9 @@
 package lockd;
 
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongSupplier;
 
@@ -10,8 +12,12 @@ import java.util.function.LongSupplier;
  * Only the keeper's thread uses it.
  */
 final class Race implements AutoCloseable {
-    /** How long an attempt after the first runs before the next starts. It doubles. */
+    /** How long the second attempt runs before the next starts. Later ones get twice as long. */
     private static final long HANDSHAKE_MS = 4500;
+    /** How long an attempt at a node that is slow already holds up the nodes that have failed. */
+    private static final long ASIDE_MS = 750;
+    /** The oldest of so many is about a minute old, or its lease is running out. */
+    private static final int MAX_RUNNERS = 8;
     /** How soon it notices a session with less time left. */
     private static final long TICK_MS = 100;
 
@@ -19,8 +25,14 @@ final class Race implements AutoCloseable {
     private final LongSupplier longestWaitMs;
     /** The attempts under way, the oldest first. */
     private final List<Attempt> runners = new ArrayList<>();
+    /** The nodes whose last attempt has failed, the earliest first. */
+    private final Set<Node> failed = new LinkedHashSet<>();
+    /** The attempt whose turn it is, since a time by Clock.awake. */
+    private Attempt turn;
+    private long turnBegan;
+    private boolean isAtSlowNode;
+    private int turns;
     private long waitMs = Attempt.ATTEMPT_MS;
-    private long nextWaitMs = HANDSHAKE_MS;
 
     /** An attempt is also late once it has run for {@code longestWaitMs}, which falls, and throws to end the race. */
     Race(Cluster cluster, LongSupplier longestWaitMs) {
@@ -28,25 +40,54 @@ final class Race implements AutoCloseable {
         this.longestWaitMs = longestWaitMs;
     }
 
+    /** Returns null, or a node that has failed and is asked out of turn. One that hangs would else hide its return. */
+    Node aside() {
+        if (!isAtSlowNode || !runners.contains(turn) || turnLeftMs() <= 0) {
+            return null;
+        }
+        return failed.stream().filter(node -> !isAsking(node)).findFirst().orElse(null);
+    }
+
+    private boolean isAsking(Node node) {
+        return runners.stream().anyMatch(runner -> runner.node.equals(node));
+    }
+
+    private long turnLeftMs() {
+        return turnBegan + Math.min(waitMs, longestWaitMs.getAsLong()) - Clock.awake();
+    }
+
+    private void beginTurn(Attempt attempt) {
+        if (turns > 0) {
+            waitMs = turns > 1 && runners.contains(turn) ? 2 * HANDSHAKE_MS : Math.max(waitMs, HANDSHAKE_MS);
+        }
+        turns++;
+        turn = attempt;
+        turnBegan = Clock.awake();
+        isAtSlowNode = isAsking(attempt.node);
+    }
+
     /**
      * Sends {@code latest}, unless another attempt has won. It returns the winner, or {@code latest} if that has
      * failed, or null when the next attempt is due.
      */
-    Attempt run(Attempt latest) throws InterruptedException {
-        long began = Clock.awake();
-        long allowedMs = waitMs;
-        waitMs = nextWaitMs;
+    Attempt run(Attempt latest, boolean isAside) throws InterruptedException {
         Attempt winner = winner();
         if (winner != null) {
             return winner;
         }
+        if (!isAside) {
+            beginTurn(latest);
+        }
+        if (runners.size() >= MAX_RUNNERS) {
+            giveUpOldest();
+        }
         latest.send();
         runners.add(latest);
+        failed.remove(latest.node);
+        long asideAt = Clock.awake() + (aside() == null ? Clock.FOREVER : ASIDE_MS);
         while (true) {
-            long leftMs = began + Math.min(allowedMs, longestWaitMs.getAsLong()) - Clock.awake();
+            long leftMs = Math.min(turnLeftMs(), asideAt - Clock.awake());
             if (leftMs <= 0) {
-                nextWaitMs *= allowedMs == nextWaitMs ? 2 : 1;
-                waitMs = nextWaitMs;
                 return null;
             }
             awaitAny(Math.min(leftMs, TICK_MS));
@@ -67,7 +108,9 @@ final class Race implements AutoCloseable {
 
     /** Returns the oldest attempt that has succeeded, or null. The client then keeps its node. */
     private Attempt winner() {
-        runners.removeIf(runner -> runner.answer().isCompletedExceptionally());
+        List<Attempt> lost = runners.stream().filter(runner -> runner.answer().isCompletedExceptionally()).toList();
+        runners.removeAll(lost);
+        lost.forEach(runner -> failed.add(runner.node));
         Attempt winner = runners.stream().filter(Attempt::hasSucceeded).findFirst().orElse(null);
         if (winner != null) {
             runners.subList(0, runners.indexOf(winner)).forEach(slower -> cluster.nodes().noteFailure(slower.node));
