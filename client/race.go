@@ -39,7 +39,9 @@ type race struct {
 	runners []*runner
 	pacer   *runner
 	next    *time.Timer
-	// again fires when the nodes that have failed are due. It is nil unless pacer is at a node that is slow already.
+	// down says of each node whether its last runner has failed promptly. again fires when those nodes are due. It is
+	// nil unless pacer has a connection to a node that is slow already.
+	down  map[*node]bool
 	again <-chan time.Time
 	// asked are the nodes that have had their turn in this round.
 	asked []*node
@@ -54,6 +56,7 @@ type race struct {
 // A runner sends the request over one connection, and again there if the node asks for that.
 type runner struct {
 	at      *node
+	began   time.Time
 	line    *wire.Line
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -133,27 +136,19 @@ func (x *race) start(ctx context.Context, at *node) {
 		}
 		return !other.isConnected && dialing > 1
 	}, false)
-	x.again = nil
-	if x.isAsking(at) {
-		x.again = time.After(x.pause(dialTime, 0))
-	}
-	x.asked, x.pacer = append(x.asked, at), x.addRunner(ctx, at)
+	x.asked, x.pacer, x.again = append(x.asked, at), x.addRunner(ctx, at), nil
 	x.next.Reset(x.pause(dialTime, x.dials))
 	x.dials++
 }
 
 // askFailedNodes keeps a node that hangs from hiding the return of the others.
 func (x *race) askFailedNodes(ctx context.Context) {
-	for _, e := range x.failed.nodes {
-		if !e.outcome.permanent && !x.isAsking(e.at) {
-			x.addRunner(ctx, e.at).isAside = true
+	for at, isDown := range x.down {
+		if isDown && !slices.ContainsFunc(x.runners, func(r *runner) bool { return r.at == at }) {
+			x.addRunner(ctx, at).isAside = true
 		}
 	}
 	x.again = time.After(x.pause(dialTime, 0))
-}
-
-func (x *race) isAsking(at *node) bool {
-	return slices.ContainsFunc(x.runners, func(r *runner) bool { return r.at == at })
 }
 
 func (x *race) addRunner(ctx context.Context, at *node) *runner {
@@ -161,7 +156,7 @@ func (x *race) addRunner(ctx context.Context, at *node) *runner {
 		oldest := x.runners[0]
 		x.stop(func(r *runner) bool { return r == oldest }, true)
 	}
-	r := &runner{at: at}
+	r := &runner{at: at, began: time.Now()}
 	r.ctx, r.cancel = context.WithCancel(ctx)
 	var beside []*wire.Line
 	for _, other := range x.runners {
@@ -219,6 +214,9 @@ func (x *race) noteConnection(news connection) {
 	}
 	x.pacer, x.dials = news.runner, 0
 	x.stop(func(r *runner) bool { return !r.isConnected }, false)
+	if slices.ContainsFunc(x.runners, func(r *runner) bool { return r.at == news.at && r != news.runner }) {
+		x.again = time.After(x.pause(dialTime, 0))
+	}
 	if !news.isNew {
 		x.next.Reset(x.doubled(firstTimeout, 0, handshakeParts))
 		return
@@ -250,6 +248,10 @@ func (x *race) noteFinish(f finish) outcome {
 		return o
 	}
 	x.stop(func(r *runner) bool { return r == f.runner }, false)
+	if x.down == nil {
+		x.down = make(map[*node]bool)
+	}
+	x.down[f.at] = !o.permanent && time.Since(f.began) < firstTimeout
 	if f.isAside || x.pacer != nil && x.pacer != f.runner {
 		return o
 	}

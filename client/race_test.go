@@ -1,9 +1,12 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"net"
+	"os"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -167,6 +170,43 @@ func TestANodeThatHangsDoesNotHideTheReturnOfTheOthers(t *testing.T) {
 			if time.Sleep(outage + time.Second); g.Left() < 55*time.Second {
 				t.Errorf("a second after an outage of %v, %v are left", outage, g.Left())
 			}
+		})
+	}
+}
+
+// A fleet has little time after such an outage, and the handshakes of all its clients make the nodes slow.
+func TestLostPacketsCostAHolderOneHandshake(t *testing.T) {
+	for outage := 30 * time.Second; outage < 40*time.Second; outage += 700 * time.Millisecond {
+		testenv.Bubble(t, func(t *testing.T) {
+			f := newFake(t)
+			from := time.Now().Add(time.Second)
+			mended := from.Add(outage)
+			var made atomic.Int32
+			c := f.client(newBubbleClock().Now, func(cfg *Config) {
+				cfg.TTL = time.Minute
+				cfg.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
+					if now := time.Now(); now.After(from) && now.Before(mended) {
+						return nil, cmp.Or(sleep(ctx, 5*time.Second), os.ErrDeadlineExceeded)
+					}
+					made.Add(1)
+					return f.dial(ctx, network, addr)
+				}
+			})
+			defer f.stop(c)
+			g := mustLock(t, c, "a")
+			made.Store(0)
+			f.react(func(r *request) reaction {
+				if r.at.Before(mended) {
+					return neverAnswer(r)
+				}
+				slow := make(chan struct{})
+				time.AfterFunc(2*time.Second, func() { close(slow) })
+				return reaction{hang: slow}
+			})
+			if time.Sleep(time.Minute); g.Err() != nil || made.Load() != 1 {
+				t.Errorf("after an outage of %v: %d connections, and the error %v", outage, made.Load(), g.Err())
+			}
+			f.react(nil)
 		})
 	}
 }
