@@ -171,8 +171,9 @@ type Status struct {
 	CatchingUp bool `json:"catching_up,omitzero"`
 	// BackupAt is the time of the last backup. It is absent if there was none.
 	BackupAt time.Time `json:"backup_at,omitzero"`
-	// Time is the clock of the node asked.
-	Time time.Time `json:"time,omitzero"`
+	// Time is the clock of the node asked, and ClusterTime the one that dates holds and their ends (rule 11).
+	Time        time.Time `json:"time,omitzero"`
+	ClusterTime time.Time `json:"cluster_time,omitzero"`
 	// Obstacles is what the members found when they last tried new connections. A request for the status has them
 	// try again, and Trying says that one of them is not done.
 	Obstacles []Obstacle `json:"obstacles,omitzero"`

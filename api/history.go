@@ -56,6 +56,8 @@ type BrokenBy struct {
 type Break struct {
 	Name
 	Ending
+	// Unblocked says that the hold had already ended, and the break has only cancelled its min-hold.
+	Unblocked bool `json:"unblocked,omitzero"`
 }
 
 // BreakList is a page of GET /v1/breaks, the newest break first.

@@ -1794,7 +1794,7 @@ paths:
         It scans at most 30 000 each of holds, waiting requests and freezes. A reference that the caller may not read is listed
         with its tree holds and tree requests, if they cover a name that the caller may read.
       parameters:
-        - {name: search, in: query, description: 'Only names where this text is in the name or in a run id, user, program, host or reason, in upper or lower case', schema: {type: string, maxLength: 512}}
+        - {name: search, in: query, description: 'Only names where this text is in the name or in a run id, user, program, host, reason or kept failure, in upper or lower case', schema: {type: string, maxLength: 512}}
         - $ref: '#/components/parameters/Prefix'
         - {name: order, in: query, description: '`tree` lists the next segment after the prefix, by name', schema: {type: string, enum: [contended, oldest, waiting, tree], default: contended}}
         - {name: pools, in: query, description: 'Merges the resources of a group, and the names of a pool, into the reference above them. A search, a prefix and the order `tree` ignore it', schema: {type: string, enum: ['true', 'false']}}
@@ -2372,7 +2372,9 @@ components:
         counts: {$ref: '#/components/schemas/UseCounts'}
         waiters: {type: array, items: {$ref: '#/components/schemas/Wait'}, description: 'The first 50 requests for any of the resources, each once, without their blockers'}
         waiter_count: {type: integer, minimum: 1, maximum: 1000}
+        own_waiters: {type: array, items: {$ref: '#/components/schemas/Wait'}, description: "The first 50 of the counted requests that are the caller's, and ask for a persistent hold"}
         next: {type: string, description: Send it as `after` to get the next page. Absent on the last page}
+    Unblocked: {type: boolean, description: 'The hold had already ended, and the break has only cancelled its min_hold'}
     FreezeId: {type: string, minLength: 1, maxLength: 128, description: Tells the freezes of one reference apart}
     FrozenBy: {type: array, maxItems: 10, items: {$ref: '#/components/schemas/Reference'}, description: The first references whose freezes are in the way of the request}
     Freeze:
@@ -2862,6 +2864,7 @@ components:
         user: {$ref: '#/components/schemas/Owner'}
         run_id: {$ref: '#/components/schemas/RunId'}
         freeze_id: {$ref: '#/components/schemas/FreezeId'}
+        unblocked: {$ref: '#/components/schemas/Unblocked'}
         build_number: {$ref: '#/components/schemas/BuildNumber'}
         token: {$ref: '#/components/schemas/Token'}
         mode: {$ref: '#/components/schemas/Mode'}
@@ -2899,6 +2902,7 @@ components:
         client: {$ref: '#/components/schemas/ClientInfo'}
         by: {$ref: '#/components/schemas/BrokenBy'}
         failure: {$ref: '#/components/schemas/Failure'}
+        unblocked: {$ref: '#/components/schemas/Unblocked'}
         unfinished:
           type: boolean
           description: >-
@@ -3160,6 +3164,7 @@ components:
           items: {$ref: '#/components/schemas/NamedTrackRecord'}
           description: The first 10 failing resources whose names match, the most failures first
         failing_count: {type: integer, minimum: 1, description: How many such resources were found}
+        failing_job_count: {type: integer, minimum: 1, description: How many of them have an expect}
         total: {type: integer, minimum: 0, description: 'How many names were found, on all pages'}
         partial: {type: boolean, description: 'There were too many records to scan'}
         staleness_ms: {type: integer, format: int64, minimum: 0, description: 'How old the table may be. Absent if the node cannot know'}
@@ -3484,6 +3489,7 @@ components:
         catching_up: {type: boolean, description: 'The node has not caught up since it started. It serves no lock data, and level, frozen, backup_at and the states of the members may be out of date'}
         backup_at: {$ref: '#/components/schemas/Time'}
         time: {$ref: '#/components/schemas/Time'}
+        cluster_time: {$ref: '#/components/schemas/Time', description: The clock that dates holds and their ends (rule 11)}
         members: {type: array, items: {$ref: '#/components/schemas/Member'}}
         version: {type: string}
     Event:

@@ -37,6 +37,8 @@ type Overview struct {
 	// Failing are the first ten of FailingCount failing resources whose names match, the most failures first.
 	Failing      []NamedTrackRecord `json:"failing,omitzero"`
 	FailingCount int                `json:"failing_count,omitzero"`
+	// FailingJobCount counts those of them that have an Expect.
+	FailingJobCount int `json:"failing_job_count,omitzero"`
 	// Total counts the names that were found, on all pages.
 	Total int `json:"total"`
 	// Partial says that there were too many holds or requests to look at. A prefix narrows the search.

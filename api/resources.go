@@ -84,6 +84,8 @@ type ResourceList struct {
 	// counts up to MaxListed.
 	Waiters     []NamedWait `json:"waiters,omitzero"`
 	WaiterCount int         `json:"waiter_count,omitzero"`
+	// OwnWaiters are the first of those counted that are the caller's, and ask for a persistent hold.
+	OwnWaiters []NamedWait `json:"own_waiters,omitzero"`
 	// Next is the parameter after of the next page. It is absent on the last page.
 	Next string `json:"next,omitzero"`
 }

@@ -76,4 +76,6 @@ type Span struct {
 	Failure string  `json:"failure,omitzero"`
 	// By says who broke or lifted a hold, or removed a request or a freeze.
 	By *BrokenBy `json:"by,omitzero"`
+	// Unblocked is as in Break. An earlier span has the hold itself, which began at StartedAt.
+	Unblocked bool `json:"unblocked,omitzero"`
 }

@@ -132,6 +132,9 @@ func (t *Table) endTimer(kind TimerKind, token uint64) bool {
 	return true
 }
 
+// IsUnblocking reports whether the ending is that of breakWindow, which has taken no hold from anybody.
+func (e *Ending) IsUnblocking() bool { return e.Ended != 0 }
+
 // breakWindow opens a name that a window keeps closed, unless a job is still stopping there. The list of breaks has
 // it, but the name's history does not: the next holder is told how the last one has really ended.
 func (t *Table) breakWindow(h *Hold, by *Breaker) Result {

@@ -111,6 +111,9 @@ func (t *Table) archiveBrokenWindow(h *Hold, by *Breaker) {
 	t.archiveSpan(&x)
 }
 
+// IsUnblocking reports whether the span is from archiveBrokenWindow. Nothing has held the name for all of it.
+func (x *Span) IsUnblocking() bool { return x.Kind == SpanKept && x.Token == 0 && x.End == EndBroken }
+
 // archiveWait records a request that leaves the queue without a grant. by may be nil.
 func (t *Table) archiveWait(r *Request, by *Breaker) {
 	for _, w := range r.Wants {

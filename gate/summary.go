@@ -29,11 +29,25 @@ type Search struct {
 	Prefix string
 	// Most bounds the requests, and separately the holds.
 	Most int
-	// Matches judges a hold or request. The client may be nil.
-	Matches func(name Name, run Owner, client *Client, reason string) bool
+	// Matches judges a hold or request. The client may be nil, and the failure is that of a kept hold.
+	Matches func(name Name, run Owner, client *Client, reason, failure string) bool
 	// Holds and Waits may be nil. They get each hold, and each request once for each of its names.
 	Holds func(*Hold)
 	Waits func(Name, *Request)
+}
+
+// MatchesHold applies Matches to a hold.
+func (s *Search) MatchesHold(h *Hold) bool {
+	failure := ""
+	if h.Keep != nil && h.Run != "" {
+		failure = h.Keep.Failure
+	}
+	return s.Matches(h.Name, h.Owner(), h.Client, h.Reason, failure)
+}
+
+// MatchesRequest applies Matches to a request at one of its names.
+func (s *Search) MatchesRequest(n Name, r *Request) bool {
+	return s.Matches(n, r.Owner(), r.Client, r.Reason, "")
 }
 
 // NeedsAttention reports whether the hold is a tree lock, or was kept after a failure.
@@ -64,7 +78,7 @@ func (v *View) Summaries(search Search) (list []*Summary, partial bool) {
 		}
 		want, _ := r.want(n)
 		x.TreeAwaited = x.TreeAwaited || want.Scope == Tree && !r.Parked
-		x.Matches = x.Matches || search.Matches(n, r.Owner(), r.Client, r.Reason)
+		x.Matches = x.Matches || search.MatchesRequest(n, r.Request)
 	})
 	awaited := list
 	allHolds := scanReadable(v, &s.holds, search, func(n Name, h *Hold) {
@@ -78,7 +92,7 @@ func (v *View) Summaries(search Search) (list []*Summary, partial bool) {
 		}
 		x.TreeHeld = x.TreeHeld || h.Scope == Tree
 		x.Limit = min(cmp.Or(x.Limit, h.Limit), cmp.Or(h.Limit, x.Limit))
-		x.Matches = x.Matches || search.Matches(n, h.Owner(), h.Client, h.Reason)
+		x.Matches = x.Matches || search.MatchesHold(h)
 	})
 	if !allHolds {
 		for _, x := range awaited {

@@ -128,7 +128,8 @@ func (h *statusHandler) serveStatus(x *exchange, _ *request) *api.Problem {
 		StateHash: api.StateHash{Index: known.HashIndex, Hash: fmt.Sprintf("%016x", known.Hash)},
 		Version:   known.Version, Level: known.Counters.Level(),
 		Frozen: known.Counters.IsFrozen(), Thawing: known.Counters.Freeze.Thawing, CatchingUp: known.CatchingUp,
-		Time: clock().UTC().Truncate(time.Millisecond), Trying: known.Trying,
+		Time: clock().UTC().Truncate(time.Millisecond), ClusterTime: h.Clock().UTC().Truncate(time.Millisecond),
+		Trying: known.Trying,
 	}
 	for _, o := range known.Obstacles {
 		status.Obstacles = append(status.Obstacles, api.Obstacle(o))

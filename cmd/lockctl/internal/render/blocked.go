@@ -36,6 +36,15 @@ func Stopping(h api.Hold) string {
 	return "run " + h.StoppingRunID + " may still be at work; " + waits + ", for up to 10s after the break"
 }
 
+// RewordIfUnblocked keeps the last row of t from showing a cancelled min-hold as a hold that was broken.
+func (t *Table) RewordIfUnblocked(isUnblocked bool) {
+	if isUnblocked {
+		t.Reword("END", "unblocked")
+		t.Reword("FOR", "")
+		t.Reword("HELD", "")
+	}
+}
+
 // RewordIfBlocked says so in the last row of t if its hold h has ended.
 func (t *Table) RewordIfBlocked(h api.Hold) {
 	if !locks.HasEnded(h) {

@@ -27,6 +27,7 @@ func SpansTable(spans []api.Span, forScripts bool) *Table {
 			spanDetail(x), x.RunID + x.FreezeID, Token(x.Token),
 		}
 		t.Add(cells[:len(t.Columns)]...)
+		t.RewordIfUnblocked(x.Unblocked)
 	}
 	t.AddBuildNumbers(func(i int) uint64 { return spans[i].BuildNumber })
 	return t
@@ -42,6 +43,7 @@ func NarrowSpansTable(spans []api.Span) *Table {
 		}
 		t.Add(x.StartedAt.Local().Format("Jan 02 15:04"), x.Key+x.Ref, x.Kind, Span(length), spanEnd(x),
 			cmp.Or(x.User, hostOf(x.Client)), cmp.Or(x.Reason, spanDetail(x)))
+		t.RewordIfUnblocked(x.Unblocked)
 	}
 	t.AddBuildNumbers(func(i int) uint64 { return spans[i].BuildNumber })
 	return t

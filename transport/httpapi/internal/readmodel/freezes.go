@@ -140,7 +140,8 @@ func (t *tableReader) findFreezes(prefix string, q *OverviewQuery) (found []*gat
 		if looks > maxSummarized {
 			return found, true
 		}
-		if matches(f.Name, gate.Owner{User: f.User, Run: f.ID}, &f.Client, f.Reason) || slices.Contains(above, f.Name.Text) {
+		owner := gate.Owner{User: f.User, Run: f.ID}
+		if matches(f.Name, owner, &f.Client, f.Reason, "") || slices.Contains(above, f.Name.Text) {
 			found = append(found, f)
 		}
 	}

@@ -31,10 +31,10 @@ func (t *tableReader) endings(q *Query, all []*gate.Ending) (page []api.Break, n
 		}
 		holder := Client(e.Client)
 		texts := []string{e.Name.Text, e.Run, e.User.Name(), e.Reason, holder.Name, holder.Host}
-		isFound := matches(e.Name, e.Owner(), e.Client, e.Reason)
+		isFound := matches(e.Name, e.Owner(), e.Client, e.Reason, "")
 		if by := e.By; by != nil {
 			texts = append(texts, by.Reason, by.Caller.User.Name(), by.Client.Name, by.Client.Host)
-			isFound = isFound || matches(gate.Name{}, gate.Owner{User: by.Caller.User}, &by.Client, by.Reason)
+			isFound = isFound || matches(gate.Name{}, gate.Owner{User: by.Caller.User}, &by.Client, by.Reason, "")
 		}
 		if !isFound {
 			continue
@@ -42,7 +42,7 @@ func (t *tableReader) endings(q *Query, all []*gate.Ending) (page []api.Break, n
 		if len(page) == q.Limit || t.isFull() {
 			return page, strconv.FormatUint(last, 10)
 		}
-		lost := api.Break{Ending: ending(e)}
+		lost := api.Break{Ending: ending(e), Unblocked: e.IsUnblocking()}
 		lost.Key, lost.Ref = keyAndRef(e.Name)
 		t.countBytes(texts...)
 		page, last = append(page, lost), e.Order

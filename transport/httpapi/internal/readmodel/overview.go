@@ -65,7 +65,7 @@ func (t *tableReader) overview(q *OverviewQuery) *api.Overview {
 		if h.Mode == gate.Shared {
 			oldestShared[h.Name] = olderHold(oldestShared[h.Name], h)
 		}
-		if h.NeedsAttention() && search.Matches(h.Name, h.Owner(), h.Client, h.Reason) {
+		if h.NeedsAttention() && search.MatchesHold(h) {
 			attention[h.Token] = h
 		}
 	}
@@ -134,7 +134,7 @@ func (t *tableReader) treeSummaries(refs []string, search gate.Search) (list []*
 		for _, h := range l.Holders {
 			x.Holder = cmp.Or(x.Holder, &h)
 			search.Holds(&h)
-			x.Matches = x.Matches || search.Matches(l.Name, h.Owner(), h.Client, h.Reason)
+			x.Matches = x.Matches || search.MatchesHold(&h)
 		}
 		for _, w := range l.Waiters {
 			r := w.Request
@@ -142,7 +142,7 @@ func (t *tableReader) treeSummaries(refs []string, search gate.Search) (list []*
 			if x.Longest == nil || r.Number < x.Longest.Number {
 				x.Longest = r
 			}
-			x.Matches = x.Matches || search.Matches(l.Name, r.Owner(), r.Client, r.Reason)
+			x.Matches = x.Matches || search.MatchesRequest(l.Name, r)
 		}
 		list = append(list, x)
 	}

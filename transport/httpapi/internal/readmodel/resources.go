@@ -24,7 +24,7 @@ func (t *tableReader) resources(q *Query) (page api.ResourceList) {
 			break
 		}
 		if q.Text != "" && rest != "" && rest[0] != '/' || !q.Where.Matches(x.Labels) ||
-			!matches(x.Name, gate.Owner{}, nil, string(x.Labels)) {
+			!matches(x.Name, gate.Owner{}, nil, string(x.Labels), "") {
 			continue
 		}
 		use, holds := t.view.UseOf(x.Name)
@@ -48,7 +48,11 @@ func (t *tableReader) resources(q *Query) (page api.ResourceList) {
 	}
 	if isFirst {
 		queue, _ := t.view.WaitingFor(q.Text, all, api.MaxListed)
-		page.Counts, page.WaiterCount, page.Waiters = useCounts(counts), len(queue), t.oneQueue(queue)
+		page.Counts, page.WaiterCount = useCounts(counts), len(queue)
+		page.Waiters = t.oneQueue(queue, func(*gate.Request) bool { return true })
+		page.OwnWaiters = t.oneQueue(queue, func(r *gate.Request) bool {
+			return r.Persistent && r.Caller.User == q.Caller.User
+		})
 	}
 	return page
 }
@@ -81,9 +85,12 @@ func (t *tableReader) trackRecord(name gate.Name) api.TrackRecord {
 	return record
 }
 
-// oneQueue describes the first requests, each at the first of its names that the caller may read.
-func (t *tableReader) oneQueue(queue []*gate.Request) (list []api.NamedWait) {
-	for i, r := range queue[:min(len(queue), maxQueued)] {
+// oneQueue describes the first wanted requests, each at the first of its names that the caller may read.
+func (t *tableReader) oneQueue(queue []*gate.Request, isWanted func(*gate.Request) bool) (list []api.NamedWait) {
+	for i, r := range queue {
+		if len(list) == maxQueued || !isWanted(r) {
+			continue
+		}
 		want := r.Wants[0]
 		for _, w := range r.Wants {
 			if !t.rules.Sees(want.Name, want.Scope) {

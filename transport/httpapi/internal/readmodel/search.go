@@ -9,16 +9,16 @@ import (
 
 // matcher returns a function for gate.Search that looks for a text, in upper or lower case. It also finds a program
 // and its host as the page and lockctl show them: "sleep on vm" and "sleep@vm".
-func matcher(search string) func(gate.Name, gate.Owner, *gate.Client, string) bool {
+func matcher(search string) func(gate.Name, gate.Owner, *gate.Client, string, string) bool {
 	search = strings.ToLower(search)
 	has := func(text string) bool { return strings.Contains(strings.ToLower(text), search) }
 	mayHaveBoth := strings.ContainsAny(search, " @")
 	hasClient := func(c *gate.Client) bool {
 		return has(c.Name) || has(c.Host) || mayHaveBoth && (has(c.Name+" on "+c.Host) || has(c.Name+"@"+c.Host))
 	}
-	return func(name gate.Name, run gate.Owner, c *gate.Client, reason string) bool {
+	return func(name gate.Name, run gate.Owner, c *gate.Client, reason, failure string) bool {
 		return search == "" || has(name.Text) || has(run.Run) || has(run.User.Name()) ||
-			has(reason) || c != nil && hasClient(c)
+			has(reason) || has(failure) || c != nil && hasClient(c)
 	}
 }
 

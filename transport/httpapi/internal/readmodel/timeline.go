@@ -61,6 +61,7 @@ func (t *tableReader) span(x *gate.Span) api.Span {
 		Scope: scopeOf(x.Name, x.Scope), Reason: x.Reason, Client: clientOrNil(Client(&x.Client)),
 		StartedAt: WallTime(x.At), WaitedMS: x.Waited.Milliseconds(), HeldMS: t.since(x.At), BuildNumber: x.BuildNumber,
 		End: api.End(x.End.String()), Verdict: Verdict(x.Verdict), Failure: x.Failure, By: operator(x.By),
+		Unblocked: x.IsUnblocking(),
 	}
 	span.Key, span.Ref = keyAndRef(x.Name)
 	if x.Order != 0 {

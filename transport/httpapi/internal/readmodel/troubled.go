@@ -46,7 +46,7 @@ func (t *tableReader) addTroubledResources(page *api.Overview, q *OverviewQuery)
 		if !strings.HasPrefix(x.Name.Text, q.Prefix) {
 			break
 		}
-		if !matches(x.Name, gate.Owner{}, nil, "") {
+		if !matches(x.Name, gate.Owner{}, nil, "", "") {
 			continue
 		}
 		record := t.view.TrackRecord(x.Name)
@@ -55,6 +55,9 @@ func (t *tableReader) addTroubledResources(page *api.Overview, q *OverviewQuery)
 		}
 		if record.IsFailing() {
 			failing = append(failing, record)
+			if record.Expect != 0 {
+				page.FailingJobCount++
+			}
 		}
 	}
 	slices.SortStableFunc(overdue, func(a, b gate.TrackRecord) int { return cmp.Compare(a.DueAt(), b.DueAt()) })

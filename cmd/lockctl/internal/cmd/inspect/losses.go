@@ -75,6 +75,7 @@ func lossesTable(got *api.LossList) *render.Table {
 		}
 		t.Add(l.EndedAt.Local().Format(time.DateTime), l.End, k, name, holder, l.Reason, breaker, why,
 			render.Run(l.RunID), l.Token, render.Span(l.HeldMS), l.User)
+		t.RewordIfUnblocked(l.Unblocked)
 	}
 	return t
 }
