@@ -31,8 +31,8 @@ export const linkToView = (view, changes) => link({
 export const linkToTimeline = ({ key, ref }, search) =>
   link({ view: "timeline", of: ref, ofkey: key, search, skip: "", key: "", ref: "" });
 
-export const linkToGroup = (group, view = "resources") =>
-  link({ view, group, state: "", skip: "", key: "", ref: "" });
+export const linkToGroup = (group, view = "resources", search = "") =>
+  link({ view, group, search, state: "", skip: "", key: "", ref: "" });
 
 export const linkToLock = ({ key, ref }) => link({ key, ref, after: "" });
 

@@ -8,13 +8,18 @@ const keyName = `lockd page key ${location.pathname}`;
 export const keepPageKey = (key) => localStorage.setItem(keyName, key);
 export const forgetPageKey = () => localStorage.removeItem(keyName);
 
-export function signInHeaders() {
+export function pageKey() {
   try {
-    return { "Lockd-Page-Key": localStorage.getItem(keyName) ?? "" };
+    return localStorage.getItem(keyName) ?? "";
   } catch { // a browser that blocks storage can still show an open cluster
-    return {};
+    return "";
   }
 }
+
+export const signInHeaders = () => ({ "Lockd-Page-Key": pageKey() });
+
+// followPageKey calls onChange when another tab signs in or out.
+export const followPageKey = (onChange) => addEventListener("storage", ({ key }) => key === keyName && onChange());
 
 export async function send(method, path, body) {
   let response, answer;

@@ -4,7 +4,7 @@
 import { address, link, linkToLock, linkToView } from "./address.js";
 import { unknownName } from "./coverage.js";
 import { h } from "./dom.js";
-import { joined, nameText, number, ownReason, path, separated, sub, text, timeLeft } from "./format.js";
+import { count, joined, nameText, number, ownReason, path, separated, sub, text, timeLeft } from "./format.js";
 import { freezeInBrief } from "./freeze.js";
 import { firstLosses, omittedLosses } from "./losses.js";
 import { failuresInBrief, successInBrief } from "./record.js";
@@ -18,15 +18,17 @@ const lockLink = (record) => h("a", { href: linkToLock(record) }, path(nameText(
 
 const item = (kind, label, ...children) => h("li", { class: kind, "data-key": label }, h("b", {}, label), h("div", {}, children));
 
-// records takes the first of total records. Its link leads to the list at href, or else shows all that the page has.
-function records(kind, label, list, total, describe, href) {
+// records takes the first of total records. linkToRest makes a link of the words that count the others. Without it,
+// the link shows all that the page has.
+function records(kind, label, list, total, describe, linkToRest) {
   const isUncut = address().get("all") === label;
   const shown = isUncut ? list : list.slice(0, maxNamed), named = shown.slice(maxDescribed);
   const more = total > shown.length && `and ${number(total - shown.length)} more`;
+  linkToRest ??= (words) =>
+    (isUncut ? `${words}, which a search finds` : h("a", { href: link({ all: label }) }, words));
   return list.length > 0 && item(kind, label, shown.slice(0, maxDescribed).map((record) =>
     h("div", {}, lockLink(record), record.scope === "tree" && " and all below", sub(describe(record)))),
-  named.length > 0 && h("div", {}, "Also ", separated(", ", named.map(lockLink)), " ",
-    more && (isUncut ? `${more}, which a search finds` : h("a", { href: href ?? link({ all: label }) }, more))));
+  named.length > 0 && h("div", {}, "Also ", separated(", ", named.map(lockLink)), " ", more && linkToRest(more)));
 }
 
 const holdInLine = (hold) =>
@@ -35,11 +37,20 @@ const holdInLine = (hold) =>
 // widestFirst keeps a frozen or locked tree ahead of devices that are out of service.
 const widestFirst = (trees) => trees.toSorted((a, b) => a.ref.split("/").length - b.ref.split("/").length);
 
-export const troubledResources = ({ overdue = [], overdue_count, failing = [], failing_count }) => [
-  records("failed", "Overdue", overdue, overdue_count, successInBrief, linkToView("jobs", { state: "overdue" })),
-  records("failed", "Keeps failing", failing, failing_count, failuresInBrief,
-    linkToView("resources", { state: "failing" })),
-];
+// troubledResources takes the overview of a group, or of all. Jobs and devices are listed in different views.
+export function troubledResources(page, group) {
+  const { overdue = [], overdue_count, failing = [], failing_count, failing_job_count: jobs = 0 } = page;
+  const to = (view, state, words) => h("a", { href: linkToView(view, { state, group }) }, words);
+  const devices = failing_count - jobs;
+  const linkToFailing = (words) => (jobs > 0 && devices > 0
+    ? [`${words}. In all: `, to("jobs", "failing", count(jobs, "job")), " and ",
+      to("resources", "failing", count(devices, "device"))]
+    : to(jobs > 0 ? "jobs" : "resources", "failing", words));
+  return [
+    records("failed", "Overdue", overdue, overdue_count, successInBrief, (words) => to("jobs", "overdue", words)),
+    records("failed", "Keeps failing", failing, failing_count, failuresInBrief, linkToFailing),
+  ];
+}
 
 // mistyped lists the freezes and tree locks that cover no known name.
 async function mistyped(freezes, treeLocks) {
@@ -50,7 +61,8 @@ async function mistyped(freezes, treeLocks) {
     warnings.length > maxMistyped && `and at least ${warnings.length - maxMistyped} more`);
 }
 
-export async function attention(page = {}, losses) {
+export async function attention(page = {}, recent) {
+  const losses = { ...recent, list: recent.list.filter((loss) => !loss.unblocked) };
   const { attention: holds = [], freezes = [] } = page;
   const { kept = [], trees = [] } = Object.groupBy(holds, (hold) => (hold.kept && hold.failure ? "kept" : "trees"));
   return [

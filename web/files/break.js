@@ -11,20 +11,24 @@ import { situationOf } from "./obstacles.js";
 // A break waits at most that long for the holder to let go (rule 33).
 const maxStoppingMS = 10000;
 
-export async function askToBreak(name, hold, reason) {
+async function breakFacts(hold) {
   // Only users who may read all names see the sessions of others.
   const session = hold.session ? await get(`sessions/${hold.session}`).catch(() => null) : { lock_delay_ms: 0 };
   const afterwards = delay(hold, session);
+  return h("dl", {}, holdInBrief(hold),
+    fact("Its owner", hold.session
+      ? "is told within a keepalive. lockctl run then stops its command. Until then the work continues."
+      : "is not told, because the hold has no session. If it is still running, it continues."),
+    hold.min_hold_until && !hold.until_success && excludes(hold) && fact("Its min-hold", minHold(hold)),
+    afterwards && fact("Then", afterwards),
+    hold.keep_on_failure && !hold.kept && fact("Kept", "as after a failure, unless the cluster is below level 7."),
+    fact("Token", `${hold.token}. A later holder has a different token and is not affected.`));
+}
+
+export function askToBreak(name, hold, reason) {
   ask({
     title: ["Break this hold of ", path(nameText(name)), "?"],
-    facts: h("dl", {}, holdInBrief(hold),
-      fact("Its owner", hold.session
-        ? "is told within a keepalive. lockctl run then stops its command. Until then the work continues."
-        : "is not told, because the hold has no session. If it is still running, it continues."),
-      hold.min_hold_until && !hold.until_success && excludes(hold) && fact("Its min-hold", minHold(hold)),
-      afterwards && fact("Then", afterwards),
-      hold.keep_on_failure && !hold.kept && fact("Kept", "as after a failure, unless the cluster is below level 7."),
-      fact("Token", `${hold.token}. A later holder has a different token and is not affected.`)),
+    facts: breakFacts(hold),
     situation: situationOf(name, hold),
     fields: reasonField("Your reason, for the history of the lock", true, reason),
     confirm: "Break", isDangerous: true, gone: "This hold has already ended.",

@@ -4,47 +4,105 @@ import { byID, h, update } from "./dom.js";
 import { path } from "./format.js";
 
 const typingMS = 200, situationMS = 1000;
-const otherValues = "It has other values, so it was not sent. Restore them, or cancel and look at the lock.";
+const otherValues = "It has other values, so it was not sent. Restore them, or close this and look at the lock.";
 
 const valuesOf = (form) => Object.fromEntries([...new FormData(form)].map(([name, value]) => [name, value.trim()]));
 
-// ask opens the dialog. act gets the trimmed values of the fields by name, and returns what to tell a screen
-// reader. If it fails, the dialog stays open with the error. gone replaces the error not_held. preview gets
+const dialog = byID("action"), form = dialog.querySelector("form"), button = byID("action-confirm");
+
+// shown describes the open dialog. hash is the address that it belongs to. isSent says that its action is under way,
+// and awaitsResult that the user has tried to leave meanwhile.
+let shown = {};
+
+// ask opens the dialog. facts may be a promise. act gets the trimmed values of the fields by name, and returns its
+// result in words. If it fails, the dialog stays open with the error. gone replaces the error not_held. preview gets
 // the same values whenever they change, and returns what act would do. situation returns facts that may change.
 export async function ask({ title, facts, situation, fields, confirm, isDangerous, gone, preview, act }) {
-  const dialog = byID("action"), form = dialog.querySelector("form"), button = byID("action-confirm");
-  update("action-situation", situation && await read(situation));
+  const own = { hash: location.hash };
+  const [fixed, changing] = await Promise.all([facts, situation && read(situation)]);
+  if (location.hash !== own.hash || dialog.open) return;
+  shown = own;
   update("action-title", title);
-  update("action-facts", facts);
+  update("action-facts", fixed);
+  update("action-situation", changing);
   update("action-error");
+  update("action-result");
+  update("action-cancel", "Cancel");
   update("action-confirm", confirm);
   byID("action-fields").replaceChildren(h("div", {}, fields)); // update would keep what was typed last time
+  dialog.className = "";
   Object.assign(button, { disabled: false, className: isDangerous ? "danger" : "primary" });
-  byID("action-cancel").onclick = () => dialog.close();
-  // doubtful has the values of a try that may have worked. A repeat would keep them, whatever it asked for.
-  let doubtful;
-  const submit = async (event) => {
+  form.onsubmit = (event) => {
     event.preventDefault();
-    button.disabled = true;
-    const values = valuesOf(form);
-    const isStillShown = () => form.onsubmit === submit;
-    try {
-      if (doubtful && doubtful !== JSON.stringify(values)) throw new Error(otherValues);
-      update("said", await act(values));
-      if (isStillShown()) dialog.close();
-    } catch (error) {
-      if (!isStillShown()) return;
-      button.disabled = error.code === "not_held";
-      update("action-error", doubtful && "Your first try may have worked. As for this one: ",
-        button.disabled ? gone : path(error.message), error.isInDoubt && " It may have worked. You can try again.");
-      if (error.isInDoubt) doubtful = JSON.stringify(values);
-    }
+    submit(own, act, gone);
   };
-  form.onsubmit = submit;
-  followInput(form, preview);
+  followInput(preview);
   dialog.showModal();
   if (document.activeElement.name === "reason") document.activeElement.select();
-  if (situation) followSituation(situation, () => dialog.open && form.onsubmit === submit);
+  if (situation) followSituation(situation, () => dialog.open && shown === own && !own.isDone);
+}
+
+async function submit(own, act, gone) {
+  const values = valuesOf(form);
+  Object.assign(own, { isSent: true, awaitsResult: false });
+  button.disabled = true;
+  update("action-error");
+  update("action-result", h("span", { class: "pending" }, "Sent. Waiting for the result …"));
+  try {
+    // doubtful has the values of a try that may have worked. A repeat would keep them, whatever it asked for.
+    if (own.doubtful && own.doubtful !== JSON.stringify(values)) throw new Error(otherValues);
+    const result = await act(values);
+    if (shown === own) showResult(result);
+  } catch (error) {
+    if (shown === own) showFailure(error, values, gone);
+  }
+  Object.assign(own, { isSent: false, hash: location.hash });
+}
+
+function showResult(result) {
+  shown.isDone = true;
+  if (dialog.open && !shown.awaitsResult) {
+    update("said", result);
+    return dialog.close();
+  }
+  dialog.className = "done";
+  update("action-result", h("b", {}, "It was already sent, and has worked. "), path(result));
+  update("action-cancel", "Close");
+  dialog.showModal();
+}
+
+function showFailure(error, values, gone) {
+  button.disabled = error.code === "not_held";
+  update("action-result");
+  update("action-error", shown.doubtful && "Your first try may have worked. As for this one: ",
+    button.disabled ? gone : path(error.message), error.isInDoubt && " It may have worked. You can try again.");
+  if (error.isInDoubt) {
+    shown.doubtful = JSON.stringify(values);
+    update("action-cancel", "Close");
+  }
+  dialog.showModal();
+}
+
+// leave closes the dialog, unless its action is under way. It then stays until the user has seen the result.
+function leave() {
+  if (!shown.isSent) return dialog.close();
+  shown.awaitsResult = true;
+  update("action-result", h("b", {}, "It was already sent, and cannot be cancelled."), " Waiting for the result …");
+  dialog.showModal();
+}
+
+byID("action-cancel").onclick = leave;
+dialog.oncancel = (event) => {
+  event.preventDefault();
+  leave();
+};
+dialog.addEventListener("close", () => shown.isSent && !dialog.open && leave()); // a second Escape cannot be prevented
+addEventListener("hashchange", () => location.hash !== shown.hash && leave());
+
+// dismiss closes the dialog in any case.
+export function dismiss() {
+  shown = {};
+  dialog.close();
 }
 
 const read = (situation) => situation()
@@ -59,7 +117,7 @@ async function followSituation(situation, isShown) {
 }
 
 // followInput keeps the preview up to date, and drops an answer for earlier input or an earlier dialog.
-function followInput(form, preview = async () => false) {
+function followInput(preview = async () => false) {
   let timer, round = 0;
   const show = async () => {
     const own = round;

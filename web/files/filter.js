@@ -1,4 +1,5 @@
-// The filter of resources and of the timeline: words, and then conditions on labels as --where takes them.
+// The filter of resources and of the timeline: a phrase, and then conditions on labels as --where takes them. The node
+// looks for the phrase in the names and labels of resources.
 
 import { h } from "./dom.js";
 import { joined, text } from "./format.js";
@@ -15,18 +16,15 @@ export function parseFilter(search) {
   return {
     where: parts.filter(isCondition).map((part) => part.replace(escapedComma, ",").trim())
       .filter((each) => each.indexOf("=") < each.length - 1), // the user has yet to type its value
-    words: parts.filter((part) => !isCondition(part)).flatMap((part) => part.split(/\s+/)).filter(Boolean),
+    phrase: parts.filter((part) => !isCondition(part)).join(" ").replace(/\s+/g, " "),
   };
 }
 
-// conditionsOf returns a search without its words.
-export const conditionsOf = (search) => search.trim().split(separator).filter(isCondition).join(",");
-
 // filterLine shows how a search with conditions was read.
 export function filterLine(search = "") {
-  const { where, words } = parseFilter(search);
+  const { where, phrase } = parseFilter(search);
   return where.length > 0 && h("p", { class: "sub filter" }, joined(
-    words.length > 0 && ["Containing “", text(words.join(" ")), "”"],
+    phrase && ["Containing “", text(phrase), "”"],
     ["With ", where.map((each) => [h("span", { class: "label" }, text(each)), " "])],
     where.some((each) => /\s/.test(each)) && "Other words go before the conditions."));
 }

@@ -1,5 +1,6 @@
 // Numbers, times and names as people read them, and the elements that several views share.
 
+import { now } from "./clock.js";
 import { h } from "./dom.js";
 
 const numbers = new Intl.NumberFormat(undefined, { maximumFractionDigits: 1 });
@@ -24,13 +25,13 @@ export const bytes = (n) => (n >= 2 ** 30 ? `${number(n / 2 ** 30)} GiB` : `${nu
 // time shows a time in the reader's zone, which it names, or a text in its place. Hovering shows it exactly.
 export function time(at, shown) {
   const date = new Date(at);
-  const format = date.toDateString() === new Date().toDateString() ? times : dayTimes;
+  const format = date.toDateString() === new Date(now()).toDateString() ? times : dayTimes;
   return h("time", { datetime: date.toISOString(), title: exactTimes.format(date) }, shown ?? format.format(date));
 }
 
 // ago shows how long ago something happened. A time from a wrong clock must not read as "0 s ago".
 export function ago(at) {
-  const ms = Date.now() - Date.parse(at);
+  const ms = now() - Date.parse(at);
   return time(at, ms < -60000 ? `dated ${duration(-ms)} ahead` : `${duration(Math.max(0, ms))} ago`);
 }
 
@@ -89,7 +90,7 @@ export function holder(record) {
 
 // timeLeft has two units, because duration alone would make "2 h" of almost three.
 export function timeLeft(until) {
-  const ms = Math.max(0, Date.parse(until) - Date.now()), minutes = Math.floor(ms / 60000);
+  const ms = Math.max(0, Date.parse(until) - now()), minutes = Math.floor(ms / 60000);
   if (minutes < 120) return duration(ms);
   return `${duration(ms)} ${minutes < 2880 ? `${minutes % 60} min` : `${Math.floor(minutes / 60) % 24} h`}`;
 }

@@ -2,12 +2,16 @@
 
 import { linkToLock } from "./address.js";
 import { get, send } from "./api.js";
+import { now } from "./clock.js";
 import { coveragePreview, requireKnown } from "./coverage.js";
 import { ask, choiceField, reasonField, refField } from "./dialog.js";
 import { h } from "./dom.js";
 import { duration, endOf, fact, joined, linked, path, program, text, time, timeLeft } from "./format.js";
-import { endChoices, newID, timeLost } from "./hold.js";
+import { endChoices, lengthOf, newID, timeLost } from "./hold.js";
 import { situationOf } from "./obstacles.js";
+
+// The page's copy of the cluster's clock may be off by this much.
+const clockSlackMS = 10000;
 
 const author = (freeze) => freeze.user ?? program(freeze);
 
@@ -45,26 +49,37 @@ export const askToMoveEnd = (freeze) => askToSet(freeze, {
 function askToSet(freeze, { title, confirm, facts, nameField, preview, end = "2h" }) {
   // The id stays while the dialog is open, so that a second try after a lost response adds no second freeze.
   const id = freeze.id ?? newID();
+  let sent;
   ask({
     title, confirm, facts, preview,
     fields: [nameField, reasonField("Your reason, for the waiting jobs", Boolean(freeze.ref), freeze.reason),
       choiceField("end", "From now, it expires after", endChoices("removed"), end)],
     async act({ ref = freeze.ref, reason, end, anyway }) {
       if (nameField) await requireKnown(ref, anyway);
-      if (freeze.id) await requireUnchanged(freeze);
+      if (freeze.id) await requireUnchanged(freeze, sent);
+      sent = { reason, end, at: sent?.at ?? now() };
       const answer = await send("POST", "freezes/set", { ref, id, reason, for: end || undefined });
       if (nameField) location.hash = linkToLock(answer.freeze);
-      return `${ref} is frozen.`;
+      return freeze.id ? `The freeze of ${ref} has a new expiry.` : `${ref} is frozen.`;
     },
   });
 }
 
-// requireUnchanged keeps a dialog from replacing a freeze other than the one that it shows.
-async function requireUnchanged({ ref, id, reason, ends_at }) {
+// isResultOf reports whether a freeze is as the tries of a dialog would have left it. The first was at the time at.
+function isResultOf(freeze, { reason, end, at }) {
+  if (freeze.reason !== reason) return false;
+  if (!end) return !freeze.ends_at;
+  const setAt = Date.parse(freeze.ends_at) - lengthOf(end);
+  return setAt > at - clockSlackMS && setAt < now() + clockSlackMS;
+}
+
+// requireUnchanged keeps a dialog from replacing a freeze other than the one that it shows, or has already sent.
+async function requireUnchanged({ ref, id, reason, ends_at }, sent) {
   const { freezes } = await get("freezes", { ref, limit: 1000 });
   const present = freezes.find((other) => other.ref === ref && other.id === id);
   if (!present) throw new Error("This freeze has already ended.");
-  if (present.reason !== reason || present.ends_at !== ends_at) {
+  const isAsShown = present.reason === reason && present.ends_at === ends_at;
+  if (!isAsShown && !(sent && isResultOf(present, sent))) {
     throw new Error("This freeze has changed since the dialog opened. Cancel, and look at it again.");
   }
 }

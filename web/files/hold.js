@@ -1,8 +1,9 @@
 // The dialogs for the user's own locks: hold a tree or a resource, stop waiting for it, move its end, and release it.
 
 import { linkToLock } from "./address.js";
-import { pathOf, send } from "./api.js";
+import { get, pathOf, send } from "./api.js";
 import { failuresStay, holdInBrief } from "./break.js";
+import { now } from "./clock.js";
 import { coveragePreview, persistentHolds, requireKnown } from "./coverage.js";
 import { ask, checkField, choiceField, reasonField, refField } from "./dialog.js";
 import { h } from "./dom.js";
@@ -21,12 +22,15 @@ export const endChoices = (ended) => [
 ];
 const ends = endChoices("released");
 
+// lengthOf returns the milliseconds of a value of endChoices.
+export const lengthOf = (end) => parseInt(end) * (end.endsWith("h") ? 3600000 : 60000);
+
 // timeLost warns if end, a value of endChoices, would cut a freeze or a hold short.
 export function timeLost({ ends_at }, end) {
   if (!end) return false;
   const warning = (...words) => h("p", {}, h("b", { class: "warn" }, "▲ ", words));
   if (!ends_at) return warning("It has no expiry now. After this change it will expire.");
-  const lostMS = Date.parse(ends_at) - Date.now() - parseInt(end) * (end.endsWith("h") ? 3600000 : 60000);
+  const lostMS = Date.parse(ends_at) - now() - lengthOf(end);
   return lostMS > 60000 &&
     warning(`This shortens it by ${briefDuration(lostMS)}. It would have lasted until `, time(ends_at), ".");
 }
@@ -82,7 +86,7 @@ function askForHold({ title, confirm, facts, names, nameField, isNamed = true, r
     ],
     preview: ({ ref = names.ref }) => Promise.all([nameField && coveragePreview({ ref }), ref && persistentHolds(ref)]),
     async act({ ref = names.ref, reason, end, first, anyway }) {
-      if (nameField) await requireKnown(ref, anyway);
+      await Promise.all([nameField && requireKnown(ref, anyway), requireNoOther(ref, run_id)]);
       const { result } = await send("POST", "locks/acquire", {
         ...names, ref, run_id, reason, persistent: true, hold_for: end || undefined, wait, ttl, poll: "0s",
         first: Boolean(first) || undefined,
@@ -91,6 +95,17 @@ function askForHold({ title, confirm, facts, names, nameField, isNamed = true, r
       return result === "queued" ? `Your request for ${ref} waits.` : `You hold ${ref}${names.scope ? " and all below" : ""}.`;
     },
   });
+}
+
+// requireNoOther stops a second request of the user, which would get the name again when the first is released. A
+// failed check stops nothing.
+async function requireNoOther(ref, run_id) {
+  const [state, access] = await Promise.all([
+    get("locks", { ref, limit: 1000 }), get("access", { consistency: "stale" }),
+  ]).catch(() => []);
+  const isOther = (record) => record.run_id && record.run_id !== run_id && mayWithdraw(record, access);
+  if (state?.holders.some(isOther)) throw new Error("It was not sent, because you already hold this name.");
+  if (state?.waiters.some(isOther)) throw new Error("It was not sent, because you already wait for this name.");
 }
 
 export function askToRelease(name, hold) {

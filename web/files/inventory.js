@@ -3,7 +3,7 @@
 import { address, chosenName, link, linkToLock, linkToTimeline } from "./address.js";
 import { missingRule } from "./coverage.js";
 import { h } from "./dom.js";
-import { conditionsOf, filterLine, parseFilter } from "./filter.js";
+import { filterLine, parseFilter } from "./filter.js";
 import { byName, joined, number, path, text } from "./format.js";
 import { freezeInBrief } from "./freeze.js";
 import { readWith, resourceReader } from "./readers.js";
@@ -12,13 +12,13 @@ const pageSize = 100;
 
 // readInventory reads all matching resources, because the node counts jobs and devices together.
 export async function readInventory(slot, access, ref, search = "") {
-  const { where, words } = parseFilter(search);
-  const { resources, waiters = [], waiter_count = 0 } =
-    await readWith(slot, resourceReader, access, { ref, where, search: words.join(" ") });
+  const { where, phrase } = parseFilter(search);
+  const { resources, waiters = [], waiter_count = 0, own_waiters: ownWaiters = [] } =
+    await readWith(slot, resourceReader, access, { ref, where, search: phrase });
   const { jobs = [], devices = [] } = Object.groupBy(resources.toSorted((a, b) => byName(a.ref, b.ref)),
     (resource) => (resource.expect ? "jobs" : "devices"));
   const queue = waiters.filter((wait) => !jobs.some((job) => job.ref === wait.ref));
-  return { jobs, devices, queue, queueLength: waiter_count - (waiters.length - queue.length) };
+  return { jobs, devices, queue, ownWaiters, queueLength: waiter_count - (waiters.length - queue.length) };
 }
 
 export function countBy(list, stateOf) {
@@ -38,7 +38,7 @@ export function stateTile(state, label, colour, total = 0) {
 // scopeLines say which resources a view has asked for, and whether the user may read them.
 export const scopeLines = async (group, search = "") => [
   group && h("p", {}, joined(["Below ", h("b", {}, path(group))],
-    h("a", { href: linkToTimeline({ ref: group }, conditionsOf(search)) }, "Timeline"),
+    h("a", { href: linkToTimeline({ ref: group }, search) }, "Timeline"),
     h("a", { href: link({ group: "", skip: "" }) }, "Show all"))),
   filterLine(search), await missingRule({ ref: group }),
 ];

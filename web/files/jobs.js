@@ -2,6 +2,7 @@
 
 import { address, linkToGroup } from "./address.js";
 import { get } from "./api.js";
+import { now } from "./clock.js";
 import { h } from "./dom.js";
 import {
   ago, blockedUntil, briefDuration, commands, count, duration, hasEnded, joined, number, ownReason, path, program, sub,
@@ -49,8 +50,8 @@ export function jobCounts(list) {
 }
 
 // jobsInBrief counts the jobs of a group in one line, and links to their table.
-export const jobsInBrief = (list, group) =>
-  h("p", {}, h("a", { href: linkToGroup(group, "jobs") }, count(list.length, "job")), ": ", jobCounts(list));
+export const jobsInBrief = (list, group, search) =>
+  h("p", {}, h("a", { href: linkToGroup(group, "jobs", search) }, count(list.length, "job")), ": ", jobCounts(list));
 
 export async function jobs(access) {
   const { group, state, search } = Object.fromEntries(address());
@@ -114,8 +115,8 @@ function row(job, tookMS) {
 }
 
 function holdNote(job) {
-  const run = job.holders.find((hold) => isRun(hold, job));
-  if (run) return note(`started ${duration(run.held_ms)} ago`, program(run));
+  const runs = job.holders.filter((hold) => isRun(hold, job));
+  if (runs.length > 0) return runs.map((run) => note(`started ${duration(run.held_ms)} ago`, program(run)));
   const hold = job.holders.find((other) => other.run_id);
   if (hold) return note([hold.kept ? "kept by " : "held by ", program(hold)], ownReason(hold));
   const ended = job.holders.find(hasEnded);
@@ -124,6 +125,6 @@ function holdNote(job) {
 
 function due({ due_at, overdue }) {
   if (!overdue) return time(due_at, `in ${timeLeft(due_at)}`);
-  const lateMS = Date.now() - Date.parse(due_at);
+  const lateMS = now() - Date.parse(due_at);
   return h("span", { class: "bad" }, lateMS > 0 ? time(due_at, `${duration(lateMS)} late`) : "now");
 }

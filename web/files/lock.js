@@ -5,6 +5,7 @@ import { get, pathOf } from "./api.js";
 import { askToUnblock, blockedFacts } from "./blocked.js";
 import { askToBreak, askToLift, askToPromote, askToRemove, isLiftable, reasonAndFailure } from "./break.js";
 import { alarm, keysInUse, unknownName } from "./coverage.js";
+import { waysToTake } from "./device.js";
 import { h } from "./dom.js";
 import {
   blockedUntil, brokenBy, commands, details, duration, endOf, fact, hasEnded, holder, joined, linked, nameText, number,
@@ -13,7 +14,7 @@ import {
 import { askToFreeze, askToMoveEnd, askToUnfreeze, freezeFacts, freezeInBrief } from "./freeze.js";
 import { graph } from "./graph.js";
 import { askToExtend, askToHold, askToRelease, askToWithdraw, mayRelease, mayWithdraw } from "./hold.js";
-import { readInventory } from "./inventory.js";
+import { labelList, readInventory } from "./inventory.js";
 import { jobsInBrief } from "./jobs.js";
 import { isKnown, mayRead } from "./names.js";
 import { queue } from "./queue.js";
@@ -64,7 +65,7 @@ export async function lock(name, status, access) {
   return h("div", { "data-key": JSON.stringify(name) },
     title(state), h("div", { class: "title" }, sub(summary(state, references.length + frozenBelow.length, idle)),
       h("a", { href: linkToTimeline(state) }, "Timeline")),
-    group && resourceLines(group, state.ref),
+    group && resourceLines(group, state.ref, !consistency && access),
     isTreeOnly &&
       h("p", { class: "sub" }, "You may read only names below it, so this shows only its tree locks and freezes."),
     alarm(unknown), otherKind,
@@ -80,7 +81,8 @@ export async function lock(name, status, access) {
       after && h("a", { href: link({ after: "" }) }, "Back to the first"), state.next && h("a", { href: link({ after: state.next }) }, "Show the next"))),
     mayLock && h("p", { class: "actions" },
       mayBreak && button(false, state.freezes ? "Add a freeze …" : "Freeze …", () => askToFreeze(state.ref)),
-      !isTree && !state.freezes && button(false, "Take a tree lock …", () => askToHold(state.ref, mayBreak))),
+      !isTree && !state.freezes && !state.waiters.some((wait) => mayWithdraw(wait, access)) &&
+        button(false, "Take a tree lock …", () => askToHold(state.ref, mayBreak))),
     h("p", { class: "sub rights" }, missingRights(state, status, mayLock, mayBreak)),
     !after && await graph(state, consistency),
     lines("Frozen below", frozenBelow.slice(0, pageSize).map((freeze) => elsewhere(freeze, freezeInBrief(freeze)))),
@@ -103,15 +105,19 @@ function unknownWarning({ key, ref, holders, waiter_count, freezes, covered_by, 
   return unknownName(ref, holders.length > 0 ? "This tree lock covers no known name." : "This name is not known.");
 }
 
-// resourceLines describes the jobs and devices at and below ref.
-function resourceLines({ jobs, devices, queueLength }, ref) {
+// resourceLines describes the jobs and devices at and below ref. Without access, it offers no action.
+function resourceLines(inventory, ref, access) {
+  const { jobs, devices, queueLength } = inventory;
   const own = [...jobs, ...devices].find((resource) => resource.ref === ref);
+  const { borrow, takeOut } = access && devices.includes(own)
+    ? waysToTake(own, inventory, access, (label, onclick) => button(false, `${label} …`, onclick)) : {};
   return [
     jobs.length > 0 && jobsInBrief(jobs, ref),
     devices.length > 0 && h("p", {},
       h("a", { href: linkToGroup(ref) }, devices[0] === own ? "A resource" : "Its resources"), ": ",
       joined(useCounts(countUses(devices)), queueLength && `${number(queueLength)} waiting`)),
-    own && trackRecord(own),
+    own && [h("div", {}, labelList(own)), trackRecord(own)],
+    (borrow || takeOut) && h("div", { class: "actions device" }, borrow, takeOut),
   ];
 }
 

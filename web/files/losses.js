@@ -3,6 +3,7 @@
 
 import { address, link, linkToLock, linkToView } from "./address.js";
 import { get } from "./api.js";
+import { now } from "./clock.js";
 import { wildcardNote } from "./coverage.js";
 import { h } from "./dom.js";
 import {
@@ -36,10 +37,10 @@ export async function losses() {
   ];
 }
 
-// readRecent returns the first of those losses. isCut says that there are even more.
-export async function readRecent() {
-  const { losses: newest = [], next } = await read(pageSize) ?? {};
-  const list = newest.filter((loss) => address().has("search") || Date.now() - Date.parse(loss.ended_at) < recentMS);
+// readRecent returns the first of those losses, once the promise hasClock is kept. isCut says that there are even more.
+export async function readRecent(hasClock) {
+  const [{ losses: newest = [], next } = {}] = await Promise.all([read(pageSize), hasClock]);
+  const list = newest.filter((loss) => address().has("search") || now() - Date.parse(loss.ended_at) < recentMS);
   return { list, isCut: Boolean(next) && list.length === newest.length };
 }
 
@@ -51,8 +52,9 @@ export const firstLosses = ({ list }) => list.slice(0, recentSize);
 
 export function recentLosses(recent) {
   const search = address().get("search");
+  const heading = recent.list.some((loss) => loss.unblocked) ? "Expired, broken or unblocked" : "Expired or broken";
   return recent.list.length > 0 && [
-    h("h2", {}, search ? "Expired or broken" : "Expired or broken in the last hour"), lossTable(firstLosses(recent)),
+    h("h2", {}, heading, !search && " in the last hour"), lossTable(firstLosses(recent)),
     h("p", { class: "pages sub" }, omittedLosses(recent),
       h("a", { href: linkToView("losses", { search }) }, "List all")),
   ];
@@ -62,7 +64,7 @@ const lossTable = (list) =>
   table("Expired or broken", ["Name", "Was held by", "Reason", "Ended"], ["Ended"], list.map(row), "losses");
 
 function row(loss) {
-  const { key, scope, token, end, by, reason, held_ms, ended_at } = loss;
+  const { key, scope, token, end, by, reason, held_ms, ended_at, unblocked } = loss;
   const onclick = ({ target }) => {
     if (!target.closest("a") && getSelection().isCollapsed) location.hash = linkToLock(loss);
   };
@@ -71,6 +73,7 @@ function row(loss) {
       sub(joined(key && "key", scope === "tree" && "and all below"))),
     h("td", {}, program(loss), sub(details(loss))),
     h("td", {}, linked(reason),
-      h("div", { class: "sub warn whole" }, `${end} after ${duration(held_ms)}`, by && brokenBy(by))),
-    h("td", { class: "num" }, `${duration(Math.max(0, Date.now() - Date.parse(ended_at)))} ago`, sub(time(ended_at))));
+      h("div", { class: unblocked ? "sub whole" : "sub warn whole" },
+        unblocked ? "unblocked" : `${end} after ${duration(held_ms)}`, by && brokenBy(by))),
+    h("td", { class: "num" }, `${duration(Math.max(0, now() - Date.parse(ended_at)))} ago`, sub(time(ended_at))));
 }

@@ -1,9 +1,11 @@
 // Signs in, shows the views that the address names, and keeps them up to date.
 
 import { address, chosenName, link, linkToLock, linkToView } from "./address.js";
-import { forgetPageKey, get, keepPageKey, send } from "./api.js";
+import { followPageKey, forgetPageKey, get, keepPageKey, pageKey, send } from "./api.js";
 import { attention, troubledResources } from "./attention.js";
+import { now, setClock } from "./clock.js";
 import { cluster, linkToNode, nodesDown, quorum, withoutLeader } from "./cluster.js";
+import { dismiss } from "./dialog.js";
 import { byID, h, update } from "./dom.js";
 import { joined, nameText, plainPath, time } from "./format.js";
 import { askToFreeze } from "./freeze.js";
@@ -20,6 +22,9 @@ import { resources } from "./resources.js";
 // The page reads again after busyMS if there were events, and after idleMS without: a failed node,
 // a renewed lease and a job that becomes overdue make none.
 const busyMS = 1000, idleMS = 3000, typingMS = 150, signOutMS = 2000;
+// A hidden tab does not read. What it shows on its return is not live if it is older than this.
+const liveMS = 15000;
+const signedOut = "This browser is signed out.";
 
 const views = new Map([
   ["", "Locks"], ["jobs", "Jobs"], ["resources", "Resources"], ["timeline", "Timeline"], ["losses", "Lost"],
@@ -30,11 +35,11 @@ const state = {
   status: null, access: null, mustSignIn: false,
   // failure is why the last round failed. readAt is when one succeeded last.
   failure: null, readAt: null,
-  // round numbers the rounds of reading. Only the latest may change the page.
-  round: 0, isReading: false, hasChanged: false, endedAt: 0, timer: 0,
+  // round numbers the rounds of reading. Only the latest may change the views. statusRound has read the status.
+  round: 0, statusRound: 0, isReading: false, hasChanged: false, endedAt: 0, timer: 0,
   isStreaming: null,
-  // view is the name of the view in the list.
-  view: null,
+  // view is the name of the view in the list. linkFailure says why a sign-in link has not worked.
+  view: null, linkFailure: "",
 };
 
 function schedule() {
@@ -54,24 +59,38 @@ async function refresh() {
   const round = ++state.round;
   clearTimeout(state.timer);
   Object.assign(state, { isReading: true, hasChanged: false });
-  const results = await Promise.allSettled(readViews(() => round === state.round));
+  const results = await Promise.allSettled(readViews(round));
   if (round !== state.round) return;
   const failure = results.find((result) => result.reason)?.reason;
-  const readAt = failure ? state.readAt : Date.now();
+  const readAt = failure ? state.readAt : now();
   Object.assign(state, { failure, isReading: false, endedAt: performance.now(), readAt });
-  if (failure?.code === "unauthenticated") return askToSignIn(state.access ? failure.message : "");
+  if (failure?.code === "unauthenticated") {
+    return askToSignIn(state.access && (pageKey() ? failure.message : signedOut));
+  }
   state.isStreaming ??= follow(noteChange);
   showHeader();
   schedule();
 }
 
-// readViews returns a promise for each part of the page, so that a slow one delays no other.
-function readViews(isLatest) {
-  const fill = (id, view) => fillPart(id, view, isLatest);
-  const status = get("status").then((answer) => {
-    state.status = answer;
+// readStatus reports a silent node even if a later round has begun, or a user who keeps clicking would never see that.
+async function readStatus(round) {
+  try {
+    const status = await get("status");
+    if (round < state.statusRound) return;
+    Object.assign(state, { status, statusRound: round });
+    setClock(status.cluster_time ?? status.time); // a balancer may lead to a node of 0.10.0
+  } catch (error) {
+    if (round > state.statusRound && error.code !== "unauthenticated") state.failure = error;
+    throw error;
+  } finally {
     showHeader();
-  });
+  }
+}
+
+// readViews returns a promise for each part of the page, so that a slow one delays no other.
+function readViews(round) {
+  const isLatest = () => round === state.round, fill = (id, view) => fillPart(id, view, isLatest);
+  const status = readStatus(round);
   const access = get("access", { consistency: "stale" }).then((answer) => (state.access = answer), () => {});
   if (address().get("view") === "cluster") return [access, fill("cluster", status.then(() => cluster(state.status)))];
   const known = state.status && state.access ? Promise.resolve() : Promise.all([status, access]);
@@ -82,9 +101,10 @@ function readViews(isLatest) {
     ["timeline", () => timeline((view) => isLatest() && update("list", view))],
   ]).get(address().get("view"));
   if (other) {
-    return [...parts, fill("list", known.then(other)), fill("recent", false), fill("attention", aboveResources())];
+    return [...parts, fill("list", known.then(other)), fill("recent", false), fill("attention", known.then(aboveResources))];
   }
-  const page = readList(), recent = readRecent(), isSearch = address().has("search");
+  const page = Promise.all([readList(), known]).then(([names]) => names), recent = readRecent(known);
+  const isSearch = address().has("search");
   return [...parts,
     fill("list", page.then((names) => list(names, state.access))), fill("recent", recent.then(recentLosses)),
     fill("attention", Promise.all([page, recent]).then((both) => !isSearch && attention(...both)))];
@@ -97,7 +117,7 @@ const lockView = (name) => (state.status.catching_up
 async function aboveResources() {
   const { view, group, search } = Object.fromEntries(address());
   if (view !== "resources" || search) return false;
-  return troubledResources(await get("overview", { prefix: group && `${group}/`, limit: 1 }));
+  return troubledResources(await get("overview", { prefix: group && `${group}/`, limit: 1 }), group);
 }
 
 // timeline loads its code on first use. A browser may remember a failed import until the page is loaded again.
@@ -107,7 +127,8 @@ const timeline = (show) => import("./timeline.js").then((code) => code.timeline(
 function showHeader() {
   const { status, access, failure } = state;
   if (state.mustSignIn) return;
-  const isLive = !failure && status?.leader && !status.catching_up && (state.isStreaming?.() ?? true);
+  const isFresh = !failure && now() - (state.readAt ?? now()) < liveMS;
+  const isLive = isFresh && status?.leader && !status.catching_up && (state.isStreaming?.() ?? true);
   const isUnreachable = failure && !failure.code;
   const isWell = isLive && quorum(status).isWhole && !status.frozen;
   if (status) {
@@ -119,7 +140,7 @@ function showHeader() {
   byID("freeze").hidden = !mayBreakSome(access);
   byID("hold-tree").hidden = mayBreakSome(access) || !mayHoldSomeTree(access);
   document.body.classList.toggle("stale", Boolean(!status?.leader || failure));
-  update("banner", notices(isUnreachable).map((notice) => notice && h("p", {}, notice)));
+  update("banner", [...notices(isUnreachable), state.linkFailure].map((notice) => notice && h("p", {}, notice)));
 }
 
 function notices(isUnreachable) {
@@ -162,13 +183,18 @@ async function navigate() {
   const view = views.has(address().get("view")) ? address().get("view") : "";
   const isCluster = view === "cluster", name = !isCluster && chosenName(), panel = byID("lock");
   document.title = `${name ? plainPath(nameText(name)) : views.get(view)} · lockd`;
-  update("views", [...views].map(([id, label]) =>
-    h("a", { href: linkToView(id), "aria-current": id === view && "page" }, label)));
+  const { search = "", group, skip, older, after } = Object.fromEntries(address());
+  const isInventory = ["jobs", "resources"].includes(view);
+  update("views", [...views].map(([id, label]) => h("a", {
+    href: linkToView(id, id === "timeline" && isInventory && { search, of: group }),
+    "aria-current": id === view && "page",
+  }, label)));
+  turnPage(byID("locks"), skip ?? older);
+  turnPage(panel, after);
   update("orders", view === "" && orders());
-  const find = ["jobs", "resources", "timeline"].includes(view)
+  const find = isInventory || view === "timeline"
     ? "Filter by name or label, such as os=android" : "Find a name, program, host or reason";
   Object.assign(byID("search"), { placeholder: find, ariaLabel: find });
-  const search = address().get("search") ?? "";
   if (byID("search").value.trim() !== search) byID("search").value = search;
   if (view !== state.view) { // the last view must not stand under this tab while the node is slow
     clearParts("attention", "list", "recent");
@@ -186,6 +212,12 @@ async function navigate() {
   await refresh();
 }
 
+// turnPage shows the top of a section that has another page of its list. On a phone, the window scrolls.
+function turnPage(section, page = "") {
+  if (page !== (section.dataset.page ?? "")) [section, window].forEach((area) => area.scrollTo(0, 0));
+  section.dataset.page = page;
+}
+
 function showOnly(ids) {
   for (const id of ["locks", "lock", "cluster", "login"]) byID(id).hidden = !ids.includes(id);
 }
@@ -193,7 +225,7 @@ function showOnly(ids) {
 async function askToSignIn(why) {
   Object.assign(state, { mustSignIn: true, access: null, round: state.round + 1 });
   clearParts("views", "health", "user", "banner", "attention", "list", "recent", "lock", "cluster");
-  byID("action").close();
+  dismiss();
   update("login-error", why);
   showOnly(["login"]);
   byID("token").focus();
@@ -211,7 +243,13 @@ async function signIn(login) {
   } catch (error) {
     const isSignedIn = login.code && await get("access", { consistency: "stale" }).catch(() => false);
     if (!isSignedIn) return askToSignIn(error.message);
+    state.linkFailure = [h("b", {}, "That sign-in link has not worked. "), error.message,
+      isSignedIn.user !== "nobody" && ` You are still signed in as ${isSignedIn.user}.`];
   }
+  await enter();
+}
+
+async function enter() {
   forgetAll();
   state.mustSignIn = false;
   byID("login").reset();
@@ -224,7 +262,7 @@ async function signOut() {
   forgetPageKey();
   const late = new Promise((resolve) => setTimeout(resolve, signOutMS));
   if (await Promise.race([recorded, late])) return location.reload();
-  await askToSignIn("This browser is signed out. The cluster has not confirmed that.");
+  await askToSignIn(`${signedOut} The cluster has not confirmed that.`);
 }
 
 byID("login").onsubmit = (event) => {
@@ -257,6 +295,13 @@ document.onkeydown = (event) => {
   event.preventDefault();
 };
 
-addEventListener("hashchange", navigate);
-document.addEventListener("visibilitychange", schedule);
+addEventListener("hashchange", () => {
+  state.linkFailure = "";
+  navigate();
+});
+document.addEventListener("visibilitychange", () => {
+  showHeader();
+  schedule();
+});
+followPageKey(() => (pageKey() ? enter() : askToSignIn(signedOut)));
 navigate();

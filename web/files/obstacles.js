@@ -8,7 +8,7 @@ import {
   blockedUntil, duration, fact, hasEnded, holder, joined, nameText, path, program, separated, sub,
 } from "./format.js";
 
-const maxBlockers = 3, pageSize = 20;
+const maxBlockers = 3, maxElsewhere = 5, pageSize = 20;
 
 const lockLink = (name) => h("a", { href: linkToLock(name) }, path(nameText(name)));
 const lockLinks = (refs) => separated(", ", refs.map((ref) => lockLink({ ref })));
@@ -23,11 +23,14 @@ export const stoppedBy = ({ frozen_by, blocked_refs, any }) => joined(
 export function behind({ blocked_by, blocked_by_users, blocked_at, more_blockers }, state, isShown = () => true) {
   const known = [...state.holders, ...state.waiters, ...(state.covered_by ?? []), ...(state.waiting_above ?? [])]
     .filter((other) => !other.same_run); // a duplicate blocks no request
-  const blockers = blocked_by.map((run_id, i) => {
+  const runs = blocked_by.map((run_id, i) => {
     const user = blocked_by_users?.[i] ?? "nobody", ref = blocked_at?.[i], isElsewhere = ref && ref !== state.ref;
     const record = known.find((other) => other.run_id === run_id && (other.user ?? "nobody") === user);
-    return isShown(isElsewhere) && [program(record ?? { run_id }), isElsewhere && [" at ", lockLink({ ref })]];
+    return isShown(isElsewhere) &&
+      h("span", {}, program(record ?? { run_id }), isElsewhere && [" at ", lockLink({ ref })]);
   }).filter(Boolean);
+  const blockers = [...Map.groupBy(runs, (run) => run.textContent).values()]
+    .map((alike) => [alike.length > 1 && `${alike.length} runs of `, alike[0]]);
   const hasMore = more_blockers || blockers.length > maxBlockers;
   return blockers.length > 0 && ["behind ", separated(", ", blockers.slice(0, maxBlockers)), hasMore && " and others"];
 }
@@ -36,13 +39,42 @@ const readState = (name) => get(pathOf(name), { ...name, limit: pageSize });
 
 // situationOf returns a function that reads what else holds, freezes or waits at a name, for a dialog about subject.
 export const situationOf = (name, subject) => async () => {
-  const state = await readState(name), [tree] = state.waiting_above ?? [];
+  const isTree = Boolean(subject.id) || subject.scope === "tree";
+  const [state, elsewhere] = await Promise.all([
+    readState(name), name.ref ? readWaitersElsewhere(name.ref, isTree) : [],
+  ]);
+  const [tree] = state.waiting_above ?? [];
   const isSubject = (record) => (subject.id ? record.ref === subject.ref && record.id === subject.id
     : record.token === subject.token);
   const heardMS = state.holders.find(isSubject)?.last_heard_ms;
   return h("dl", {}, heardMS !== undefined && fact("Last heard", `${duration(heardMS)} ago`),
-    waiter(state.waiters[0], state), tree && await waiterAbove(tree), otherStops(state, isSubject));
+    waiter(state.waiters[0], state), tree && await waiterAbove(tree),
+    waitersElsewhere(elsewhere, [...state.waiters, tree]), otherStops(state, isSubject));
 };
+
+// readWaitersElsewhere returns the requests that want ref or its tree, but are in the queue of another name: the first
+// for each name below it, and those that select among resources.
+async function readWaitersElsewhere(ref, isTree) {
+  const [{ names = [] }, { resources, waiters = [] }] = await Promise.all([
+    isTree && get("overview", { prefix: `${ref}/`, order: "waiting", limit: pageSize }),
+    get("resources", { ref, limit: 1, consistency: "stale" }),
+  ]);
+  const below = names.filter((name) => name.ref?.startsWith(`${ref}/`) && name.longest)
+    .map(({ ref, longest, waiter_count }) => ({ ...longest, ref, others: waiter_count - 1 }));
+  const selecting = isTree || resources[0]?.ref === ref ? waiters.filter((wait) => wait.where) : [];
+  return [...below, ...selecting.filter((wait) => !below.some((other) => other.ref === wait.ref))];
+}
+
+// waitersElsewhere leaves out the runs that the dialog has already counted. A run may wait for several names.
+function waitersElsewhere(waits, counted) {
+  const runOf = (wait) => `${wait?.user} ${wait?.run_id}`, known = new Set(counted.map(runOf));
+  const runs = [...Map.groupBy(waits.filter((wait) => wait.others || !known.has(runOf(wait))), runOf).values()];
+  const place = (wait) => [lockLink(wait), wait.others > 0 && ` (and ${wait.others} more)`];
+  const line = (same) => h("div", {}, holder(same[0]), same[0].where ? " for a resource below " : " for ",
+    separated(", ", same.slice(0, maxBlockers).map(place)));
+  return runs.length > 0 && fact("Waiting elsewhere", runs.slice(0, maxElsewhere).map(line),
+    runs.length > maxElsewhere && sub("and others"));
+}
 
 // waiterAbove reads the tree's own queue, because only that has all blockers of its request.
 async function waiterAbove(tree) {

@@ -2,6 +2,7 @@
 
 import { linkToLock } from "./address.js";
 import { get } from "./api.js";
+import { now } from "./clock.js";
 import { h } from "./dom.js";
 import {
   brokenBy, details, duration, joined, linked, number, passes, path, program, sameRun, separated, sub, text, time,
@@ -27,7 +28,7 @@ export async function queue(state, consistency, action) {
       sameRun(wait),
       sub(joined(behind(wait, state), wait.hidden && "also wants locks that you may not read")),
       action(wait)),
-    h("span", { class: "sub" }, time(Date.now() - wait.waited_ms, duration(wait.waited_ms)))));
+    h("span", { class: "sub" }, time(now() - wait.waited_ms, duration(wait.waited_ms)))));
 }
 
 // selector says which resources a request wants below a name.

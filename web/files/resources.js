@@ -1,14 +1,12 @@
 // The devices: which are free, in use or out of service, and their one queue. They come from the node's own table.
 
 import { address, linkToLock } from "./address.js";
-import { askToBreak, askToLift, isLiftable } from "./break.js";
+import { ownRequest, rowActions } from "./device.js";
 import { h } from "./dom.js";
 import {
   blockedUntil, commands, duration, hasEnded, joined, linked, number, ownReason, path, program, sameRun, separated, sub,
   table, text, timeLeft,
 } from "./format.js";
-import { askToFreezeDevice, askToUnfreeze } from "./freeze.js";
-import { askToBorrow, askToKeepOut, askToRelease, askToRepair, mayRelease } from "./hold.js";
 import {
   countBy, freezeLines, labelList, pageOf, readInventory, resourceRow, scopeLines, stateTile,
 } from "./inventory.js";
@@ -16,6 +14,7 @@ import { jobsInBrief } from "./jobs.js";
 import { selector } from "./queue.js";
 import { trackRecord } from "./record.js";
 
+const maxHolds = 3;
 const states = { free: "free", in_use: "in use", blocked: "blocked", out_of_service: "out of service" };
 // A failing device is in one of those states, too.
 const tiles = { ...states, failing: "failing" }, rareTiles = ["blocked", "failing"];
@@ -31,8 +30,9 @@ export const countUses = (devices) => ({ free: 0, ...countBy(devices, stateOf) }
 
 export async function resources(status, access) {
   const { group, state, search } = Object.fromEntries(address());
-  const { jobs, devices, queue, queueLength } = await readInventory("list", access, group, search);
-  const head = [await scopeLines(group, search), jobs.length > 0 && jobsInBrief(jobs, group)];
+  const inventory = await readInventory("list", access, group, search);
+  const { jobs, devices, queue, queueLength } = inventory;
+  const head = [await scopeLines(group, search), jobs.length > 0 && jobsInBrief(jobs, group, search)];
   if (devices.length + queue.length === 0) return [head, empty(search || group)];
   const byTile = { ...Object.groupBy(devices, stateOf), failing: devices.filter((device) => device.failing) };
   const { shown, links } = pageOf(Object.hasOwn(tiles, state) ? byTile[state] ?? [] : devices);
@@ -44,7 +44,7 @@ export async function resources(status, access) {
       h("span", {}, h("b", {}, number(queueLength)), " waiting")),
     h("div", { class: "lab" },
       h("div", {}, table("Resources", ["Name", "State", "Labels", "Action"], ["Action"],
-        shown.map((resource) => row(resource, status, access)), "resources"), links),
+        shown.map((resource) => row(resource, inventory, status, access)), "resources"), links),
       queue.length > 0 && h("aside", {}, h("h3", {}, "The queue"), h("ol", { class: "lines" }, queue.map(waiter)),
         queueLength > queue.length && sub(`and ${number(queueLength - queue.length)} more`))),
   ];
@@ -56,44 +56,23 @@ const empty = (filter) => (filter
     h("p", {}, "Add your devices and machines, and jobs can select them by their labels:"),
     commands("lockctl resource set lab/pixel os=android")));
 
-function row(resource, status, access) {
-  const { ref, holders } = resource, state = stateOf(resource);
-  const hold = holders.find((other) => state === "out_of_service" && !other.session) ?? holders[0];
+const note = (...parts) => h("div", { class: "sub whole" }, joined(...parts));
+
+function row(resource, inventory, status, access) {
+  const { ref, holders } = resource, state = stateOf(resource), request = ownRequest(resource, inventory, access);
+  const jobsLast = holders.toSorted((a, b) => Boolean(a.session) - Boolean(b.session));
   return resourceRow(ref,
     h("td", {}, h("b", { class: resource.failing ? "bad" : state }, states[state]), freezeLines(resource),
-      hold && h("div", { class: "sub whole" }, joined(
+      jobsLast.slice(0, maxHolds).map((hold) => note(
         hold.ref !== ref && ["with all of ", path(hold.ref)], hold.run_id ? program(hold) : blockedUntil(hold),
         hold.user, ownReason(hold), hold.failure && ["failed: ", text(hold.failure)],
         hold.ends_at && `${timeLeft(hold.ends_at)} left`)),
+      holders.length > maxHolds && note("and others"),
+      request && note(h("b", { class: "warn" }, "your request waits"), linked(request.reason),
+        `for ${duration(request.waited_ms)}`),
       trackRecord(resource)),
     h("td", {}, labelList(resource)),
-    h("td", { class: "num" }, status.leader && actions(resource, hold, access)));
-}
-
-const button = (label, onclick) => h("button", { class: "plain", "data-key": label, onclick }, label);
-
-// actions offers what the node's "may" allows. hold is the one that the row shows.
-function actions({ ref, state, may, freezes = [] }, hold, access) {
-  const name = { ref }, mayBreak = may === "break", mayLock = mayBreak || may === "lock";
-  const persistent = hold?.ref === ref && hold.run_id && !hold.session && hold;
-  const isOwn = persistent && mayRelease(hold, access), freeze = freezes.find((other) => other.ref === ref);
-  const takeAway = () => askToBreak(name, hold, "back in service");
-  const bringBack = isOwn ? button("Release", () => askToRelease(name, hold))
-    : persistent && mayBreak && (isLiftable(hold)
-      ? button("Release", () => askToLift(name, hold, "back in service")) : button("Break", takeAway));
-  const borrow = mayLock && !isOwn && state !== "out_of_service" && button("Borrow", () => askToBorrow(name));
-  const freezing = mayBreak && (freeze
-    ? button("Unfreeze", () => askToUnfreeze(freeze)) : button("Freeze", () => askToFreezeDevice(name)));
-  const holding = may === "lock" && !freeze && takeOut(name, persistent, isOwn);
-  return separated(" ", [borrow, bringBack, freezing, holding]);
-}
-
-// takeOut is for a user who cannot freeze. hold is the persistent one on the resource, if it has one.
-function takeOut(name, hold, isOwn) {
-  if (!hold) return button("Take out of service", () => askToRepair(name));
-  if (!hold.ends_at) return false;
-  return isOwn ? button("Take out of service", () => askToKeepOut(name, hold))
-    : h("div", { class: "sub whole" }, "To keep it out of service for longer, have it released or frozen first.");
+    h("td", { class: "num" }, status.leader && separated(" ", rowActions(resource, inventory, access))));
 }
 
 function waiter(wait) {

@@ -56,14 +56,16 @@ function captions(spans, range) {
   });
 }
 
-export function drawLane(spans, range, chosen) {
+export function drawLane({ spans, cover }, range, chosen) {
   const extents = (...kinds) => spans.filter((span) => kinds.includes(span.kind) && span.start <= range.to)
     .map((span) => extent(span.start, span.stop, range));
   const waits = spans.filter((span) => span.arrival < span.start && span.start > range.from);
   const failures = spans.filter((span) => hasFailed(span) && span.stop <= range.to);
   const crosses = new Set(failures.map((span) => 2 * Math.round(columnOf(span.stop, range) / 2)));
+  const covered = cover.filter(([start]) => start <= range.to).map(([start, stop]) => extent(start, stop, range));
   return canvas(range, union(extents("freeze")).map((frozen) => band("frozen", frozen)),
-    stretched(bars("held", extents("hold", "kept"), 11.5, 22.5), bars("job", extents("job"), 11, 23),
+    stretched(bars("covered", covered, 15, 19),
+      bars("held", extents("hold", "kept", "unblock"), 11.5, 22.5), bars("job", extents("job"), 11, 23),
       bars("wait", waits.map((span) => extent(span.arrival, span.start, range)), 26, 29)),
     [...crosses].map((column) => svg("use", { class: "failure", href: "#timeline-cross", x: percent(column) })),
     captions(spans, range), chosen && band("cursor", extent(chosen.began, chosen.stop, range)));
@@ -78,21 +80,23 @@ export function drawQueue(lengths, range) {
 const weekdays = new Intl.DateTimeFormat(undefined, { weekday: "short", day: "numeric" });
 const clockTimes = new Intl.DateTimeFormat(undefined, { hour: "numeric", minute: "2-digit" });
 
-// ticksOf returns the round times of a range in the reader's zone. Each zone is a whole number of quarter hours
-// from UTC, so stepping by these also gets a change to summer time right.
+const quarterMS = hourMS / 4;
+const beginsDay = (at) => new Date(at).getDate() !== new Date(at - quarterMS).getDate();
+
+// ticksOf returns the round times of a range in the reader's zone. Each zone is a whole number of quarter hours from
+// UTC, so stepping by these also gets a change of the clocks right. That may skip or repeat a midnight.
 export function ticksOf({ from, to }) {
-  const quarterMS = hourMS / 4, hours = (to - from) / hourMS, ticks = [];
-  const stepMinutes = hours > 24 ? 1440 : hours > 1 ? 240 : 15;
+  const hours = (to - from) / hourMS, ticks = [];
   for (let at = Math.ceil(from / quarterMS) * quarterMS; at < to; at += quarterMS) {
-    const date = new Date(at);
-    if ((date.getHours() * 60 + date.getMinutes()) % stepMinutes === 0) ticks.push(at);
+    const date = new Date(at), isFourthHour = date.getMinutes() === 0 && date.getHours() % 4 === 0;
+    if (beginsDay(at) || hours <= 1 || (hours <= 24 && isFourthHour)) ticks.push(at);
   }
   return ticks;
 }
 
 export const drawAxis = (range) => svg("svg", { class: "axis", "aria-hidden": "true" }, range.ticks.map((at) => {
   const column = columnOf(at, range), x = percent(column), date = new Date(at);
-  const format = date.getHours() + date.getMinutes() === 0 ? weekdays : clockTimes;
+  const format = beginsDay(at) ? weekdays : clockTimes;
   return [svg("line", { x1: x, x2: x, y1: 4, y2: 20 }), column < 0.94 * columns &&
     svg("text", { x, dx: 3, y: 14, class: column > 0.86 * columns && "last" }, format.format(date))];
 }));
@@ -108,7 +112,8 @@ export function legend() {
     entry("job", [sample("job", 1, 12), svg("defs", {},
       pattern("timeline-stripes", "M-1 1l2-2M0 6l6-6M5 7l2-2"), pattern("timeline-dots", "M2 3h1.2"),
       svg("path", { id: "timeline-cross", d: "M-3 3l6 6m0-6l-6 6" }))]),
-    entry("held without a job", sample("held", 1.5, 11)), entry("wait", sample("wait", 6, 3)),
+    entry("held without a job", sample("held", 1.5, 11)), entry("held with a tree above", sample("covered", 5, 4)),
+    entry("wait", sample("wait", 6, 3)),
     entry("failure", svg("use", { class: "failure", href: "#timeline-cross", x: 13, y: 1 })),
     entry("freeze", sample("frozen", 0, 14)), entry("incomplete", sample("unknown", 0, 14)));
 }

@@ -12,6 +12,8 @@ const overlapMS = 5000;
 
 // parse adds the times in milliseconds. A span waits from arrival to start, and holds from start to stop.
 function parse(span, now) {
+  // The node dates an unblocking from the start of the job, which has a span of its own.
+  if (span.unblocked) span = { ...span, kind: "unblock", started_at: span.ended_at, waited_ms: 0 };
   const began = Date.parse(span.started_at), isWait = span.kind === "wait";
   const stop = Math.max(began, span.ended_at ? Date.parse(span.ended_at) : now);
   const name = span.key ?? span.ref;

@@ -10,7 +10,9 @@ const crossPixels = 8;
 // The hour that a span links to goes on for afterMS after its end.
 const afterMS = 600000;
 
-const kinds = { job: "Job", hold: "Persistent hold", kept: "Kept hold", wait: "Wait", freeze: "Freeze" };
+const kinds = {
+  job: "Job", hold: "Persistent hold", kept: "Kept hold", wait: "Wait", freeze: "Freeze", unblock: "End of a min-hold",
+};
 
 // nearest returns the span that is nearest to a time, and of several the shortest.
 export function nearest(spans, at) {
@@ -35,6 +37,7 @@ export function stepped(spans, chosen, { key, shiftKey }) {
 
 function outcome(span) {
   const { kind, ended_at, end, verdict, failure, by } = span;
+  if (span.unblocked) return ["unblocked", brokenBy(by)];
   if (wasCancelled(span)) return [h("b", { class: "warn" }, "cancelled", ": ", text(failure))];
   const how = kind === "freeze" ? { released: "removed", expired: "reached its end" }
     : { closed: "released with its session", replaced: "got a new token", released: verdict ? "" : "released" };
@@ -48,8 +51,8 @@ const facts = (span) => [
   ["Who", joined(program(span).some(Boolean) && program(span), span.user)],
   ["Build", joined(span.build_number && String(span.build_number))],
   ["Reason", joined(linked(span.reason))],
-  ["When", [time(span.started_at), " to ", span.ended_at ? time(span.ended_at) : "now"]],
-  ["Took", joined(span.kind !== "freeze" && `waited ${briefDuration(span.waited_ms)}`,
+  ["When", [time(span.started_at), !span.unblocked && [" to ", span.ended_at ? time(span.ended_at) : "now"]]],
+  ["Took", span.unblocked ? [] : joined(span.kind !== "freeze" && `waited ${briefDuration(span.waited_ms)}`,
     span.kind !== "wait" && `${isHold(span) ? "held" : "frozen"} ${briefDuration(span.held_ms)}`,
     span.mode === "shared" && "shared")],
   ["Result", outcome(span)],

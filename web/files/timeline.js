@@ -2,6 +2,7 @@
 // it the other timeline files, when the view is first opened.
 
 import { address, link, linkToLock, linkToTimeline } from "./address.js";
+import { now as clusterTime } from "./clock.js";
 import { alarm, missingRule, unknownName } from "./coverage.js";
 import { byID, h, update } from "./dom.js";
 import { filterLine, parseFilter } from "./filter.js";
@@ -10,7 +11,7 @@ import { readWith, resourceReader } from "./readers.js";
 import { columns, drawAxis, drawLane, drawQueue, legend, ticksOf } from "./timeline-drawing.js";
 import { folded, membersOf } from "./timeline-folding.js";
 import { spanReader } from "./timeline-history.js";
-import { figures, lanesMatching, lanesOf, queueLengths, withFreezesAbove } from "./timeline-lanes.js";
+import { coversOf, figures, lanesMatching, lanesOf, queueLengths, withFreezesAbove } from "./timeline-lanes.js";
 import { nearest, spanDetails, spoken, stepped, tapped } from "./timeline-span.js";
 
 const lanesPerPage = 120;
@@ -45,7 +46,7 @@ export async function timeline(status, access, show) {
     const [history, { resources }, unknown, hidden] = await Promise.all([
       readWith("spans", spanReader, access, view.name, lengths.get(view.unit), view.until),
       view.name.key ? { resources: [] }
-        : readWith("list", resourceReader, access, { ref: view.name.ref, where: view.where }),
+        : readWith("list", resourceReader, access, { ref: view.name.ref, where: view.where, search: view.phrase }),
       unknownName(view.name.ref, "This name is not known.", linkToTimeline), missingRule(view.name),
     ]);
     if (round !== state.round) return null;
@@ -64,22 +65,21 @@ export async function timeline(status, access, show) {
 
 const rangeID = ({ name, unit, until }) => JSON.stringify([name, unit, until]);
 
+const isFiltered = ({ where, phrase }) => where.length > 0 || phrase !== "";
+
 // arrange computes all that does not depend on the chosen span.
 function arrange(view, history, resources) {
   const { from, to, keptSince, readSince } = history;
   const range = { from, to, knownFrom: Math.max(from, keptSince, readSince), ticks: ticksOf(history) };
   const all = lanesOf([...history.ended.toReversed(), ...history.ongoing], resources, range);
-  const matching = lanesMatching(all, view).sort((a, b) => byName(a.name, b.name));
-  const own = matching.filter((lane) => !lane.isAbove);
-  const isFiltered = view.where.length + view.words.length > 0;
-  const rows = isFiltered ? matching : folded(matching, view.name.ref);
+  const coverOf = coversOf(all), withCover = (lane) => ({ ...lane, cover: coverOf(lane.name) });
+  const matching = lanesMatching(all, view).map(withCover).sort((a, b) => byName(a.name, b.name));
+  const rows = isFiltered(view) ? matching : folded(matching, view.name.ref);
   const skip = view.skip < rows.length ? view.skip : 0;
   const lanes = rows.slice(skip, skip + lanesPerPage)
-    .map((lane) => ({ ...lane, ...figures(membersOf(lane), range), spans: withFreezesAbove(lane, all) }));
-  const queue = queueLengths(own, range, columns);
-  // A job on a tree above has worked on these names, too. It is no part of their capacity.
-  const { share, names } = figures(own, range), sums = { ...figures(matching, range), share, names };
-  return { view, history, range, lanes, skip, total: rows.length, sums, queue };
+    .map((lane) => ({ ...withCover(lane), ...figures(membersOf(lane), range), spans: withFreezesAbove(lane, all) }));
+  const queue = queueLengths(matching.filter((lane) => !lane.isAbove), range, columns);
+  return { view, history, range, lanes, skip, total: rows.length, sums: figures(matching, range), queue };
 }
 
 const chosenIn = ({ name, spans }) =>
@@ -89,7 +89,7 @@ function draw() {
   const { view, history, range, lanes, skip, total, sums, queue, unknown, hidden } = state.shown;
   const notices = [filterLine(address().get("search") ?? ""), hidden, alarm(unknown), gaps(history, view)];
   if (total === 0) {
-    return frame(view, history, notices, !hidden && h("p", {}, view.where.length + view.words.length > 0
+    return frame(view, history, notices, !hidden && h("p", {}, isFiltered(view)
       ? "No name that you may read matches the filter."
       : `No hold, wait or freeze that you may read is known in this ${view.unit}.`));
   }
@@ -110,7 +110,7 @@ function draw() {
 }
 
 function frame(view, history, ...children) {
-  const length = lengths.get(view.unit), now = history?.now ?? Date.now(), to = history?.to ?? (view.until || now);
+  const length = lengths.get(view.unit), now = history?.now ?? clusterTime(), to = history?.to ?? (view.until || now);
   const move = (label, until) =>
     h("a", { "data-key": label, href: link({ until: until < now && new Date(until).toISOString() }) }, label);
   return h("div", { id: "timeline", "data-key": "timeline", "data-range": rangeID(view) },
@@ -133,7 +133,7 @@ function heading({ key, ref }) {
   return ref ? [h("a", { href: linkToTimeline({}) }, "All"), " › ", segments(ref)] : "All references";
 }
 
-function gaps({ from, to, keptSince, readSince, hasMoreOngoing }, { name, words }) {
+function gaps({ from, to, keptSince, readSince, hasMoreOngoing }, { name, phrase }) {
   const knownFrom = Math.max(keptSince, readSince);
   const notes = [
     knownFrom > from && h("p", {}, h("b", {}, "Incomplete before ", time(knownFrom), ". "),
@@ -141,8 +141,8 @@ function gaps({ from, to, keptSince, readSince, hasMoreOngoing }, { name, words 
         : "The cluster's full history of these names begins then. ",
       knownFrom < to ? "The figures count only the time since." : "So this range has no figures."),
     // A busy tree may have crowded out the wanted one, so that no lane links to it.
-    knownFrom > from && !name.ref && !name.key && h("p", {}, words.length === 1
-      ? h("a", { href: linkToTimeline({ ref: words[0] }) }, "Open the tree ", path(words[0]))
+    knownFrom > from && !name.ref && !name.key && h("p", {}, phrase
+      ? h("a", { href: linkToTimeline({ ref: phrase }) }, "Open the tree ", path(phrase))
       : "A single tree may go further back. Type its name into the filter."),
     hasMoreOngoing && h("p", {}, h("b", {}, "Some current holds and waits are left out, "),
       "so the figures may be too low. Choose a smaller tree."),
@@ -194,7 +194,7 @@ function row(lane, view, range) {
       "aria-valuemax": spans.length, "aria-valuenow": spans.indexOf(chosen) + 1,
       "aria-valuetext": chosen ? spoken(chosen) : `${count(spans.length, "span")}, ${count(lane.failures, "failure")}`,
       onclick: (event) => (lane.opens ? unfold(lane) : choose(lane, tapped(spans, range, event))),
-    }, drawLane(spans, range, chosen)),
+    }, drawLane(lane, range, chosen)),
     figure(shareText(lane.share), "in use"), figure(waitText(lane.typicalWait), "typical wait"));
 }
 

@@ -91,9 +91,32 @@ func TestSignInsAtTwoPortsOfAHostAreIndependent(t *testing.T) {
 	b.sees("#user", "^anna")
 	b.open(c.link(c.Nodes[1], c.user("ben", "read *")))
 	b.sees("#user", "^ben")
-	b.open(annasLink) // it is used, which does not matter to a browser that has signed in
+	b.open(annasLink)
+	b.sees("#banner", "^That sign-in link has not worked.* You are still signed in as anna.$")
 	b.sees("#user", "^anna")
 	b.sees("#login", "^$")
+	b.look("dead-link")
+	b.follow("#views", "Jobs")
+	b.sees("#banner", "^$")
+}
+
+func TestASecondTabFollowsASignOutAndASignIn(t *testing.T) {
+	c, b := newCluster(t), newBrowser(t)
+	b.open(c.link(c.Nodes[0], c.user("anna", "read *")))
+	b.sees("#user", "^anna")
+	second := b.another()
+	second.open(b.evaluate("location.origin"))
+	second.sees("#user", "^anna")
+	b.toFront()
+	b.click("#user button")
+	b.sees("body", "^lockd Sign in")
+	second.toFront()
+	second.sees("#login-error", "^This browser is signed out.$")
+	b.toFront()
+	b.open(c.link(c.Nodes[0], c.user("ben", "read *")))
+	b.sees("#user", "^ben")
+	second.toFront()
+	second.sees("#user", "^ben")
 }
 
 func TestASignOutNeedsNoNode(t *testing.T) {

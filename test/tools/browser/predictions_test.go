@@ -116,11 +116,9 @@ func TestARetryAfterALostResponseNeverSaysThatNothingHappened(t *testing.T) {
 	n.start("cron", "done", `,"min_hold":"1h"`).finish("")
 	n.post("/v1/locks/acquire", `{"ref":"own","run_id":"r","persistent":true}`)
 	n.post("/v1/freezes/set", `{"ref":"frozen","reason":"audit"}`)
-	n.post("/v1/freezes/set", `{"ref":"longer","reason":"audit","for":"1h"}`)
 	for _, c := range [][3]string{
 		{"job", "Break …", "it hangs"}, {"queue", "Take it out of the queue …", "obsolete"},
 		{"cron", "Unblock …", "again"}, {"own", "Release …", ""}, {"frozen", "Unfreeze …", ""},
-		{"longer", "Change expiry …", ""},
 	} {
 		b.show("ref=" + c[0])
 		b.sees("#lock", "^"+c[0]+" Close .*In a terminal")
