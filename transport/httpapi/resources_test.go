@@ -87,3 +87,21 @@ func TestOnlyAReaderOfTheWholePoolSeesItsSelectors(t *testing.T) {
 		}
 	})
 }
+
+func TestTheListOfResourcesHasTheCallersRequestsForPersistentHolds(t *testing.T) {
+	withGauges(t, func(t *testing.T, h *harness) {
+		ops, ann := h.user("ops", "admin"), h.user("ann", "lock lab")
+		ops.post("/v1/resources/set", `{"ref":"lab/a"}`).is(200)
+		const request = `{"ref":"lab/a","run_id":%q,"persistent":%t,"ttl":"1h","wait":"1h","poll":"0s"}`
+		ops.post("/v1/locks/acquire", fmt.Sprintf(request, "holder", true)).is(200)
+		for i := range 55 {
+			ops.post("/v1/locks/acquire", fmt.Sprintf(request, fmt.Sprint("other-", i), true)).is(202)
+		}
+		ann.post("/v1/locks/acquire", fmt.Sprintf(request, "job", false)).is(202)
+		ann.post("/v1/locks/acquire", fmt.Sprintf(request, "booking", true)).is(202)
+		list := ann.resources("ref=lab")
+		if own := list.OwnWaiters; len(list.Waiters) != 50 || len(own) != 1 || own[0].RunID != "booking" || own[0].Position != 57 {
+			t.Errorf("%d waiters are listed, and as the caller's %+v", len(list.Waiters), own)
+		}
+	})
+}

@@ -32,7 +32,7 @@ func TestTheStatusDescribesTheCluster(t *testing.T) {
 			t.Errorf("%+v", status)
 		}
 		offset := status.Members[0].ClockOffsetMS
-		if offset == nil || *offset != 0 || time.Since(status.Time) > time.Second {
+		if offset == nil || *offset != 0 || time.Since(status.Time) > time.Second || time.Since(status.ClusterTime) > time.Second {
 			t.Errorf("the clock says %v, with the offset %v", status.Time, offset)
 		}
 		if len(status.Members) != 1 || status.Members[0] != (api.Member{

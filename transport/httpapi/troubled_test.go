@@ -109,3 +109,19 @@ func TestEachTroubledResourceHasItsOwnSeriesWithoutItsName(t *testing.T) {
 		ops.get("/metrics").shows(last, `{group="jobs",problem="overdue",since=""} 10`)
 	})
 }
+
+func TestTheOverviewCountsFailingJobsAndFindsAKeptFailure(t *testing.T) {
+	withNode(t, func(t *testing.T, h *harness) {
+		h.post("/v1/resources/set", `{"ref":"jobs/a","expect":"1h"}`).is(200)
+		h.post("/v1/resources/set", `{"ref":"lab/a"}`).is(200)
+		h.finishJobs("jobs/a", "x", "x", "x")
+		h.finishJobs("lab/a", "x", "x", "x")
+		h.get("/v1/overview").is(200).shows(`"failing_count":2`, `"failing_job_count":1`)
+
+		var grant api.LockAcquired
+		h.post("/v1/locks/acquire", `{"ref":"db","run_id":"r","ttl":"1m","reason":"v42","keep_on_failure":"1h"}`).is(200).read(&grant)
+		h.post("/v1/locks/release", fmt.Sprintf(`{"ref":"db","run_id":"r","session":%q,"failure":"Disk full"}`, grant.Session)).is(200)
+		h.get("/v1/overview?search=disk+FULL").is(200).shows(`"total":1`, `"kept_count":1`)
+		h.get("/v1/overview?search=disk+empty").is(200).shows(`"total":0`)
+	})
+}

@@ -8,7 +8,7 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 )
 
-// eightDaysBefore runs a backup of three hours every 24 hours. The last one ends 12 hours before end, which is then the
+// eightDaysBefore runs a backup of three hours every 24 hours. The last one ends 12 hours before end, which is about the
 // node's time.
 func eightDaysBefore(t *testing.T, end string) *pastNode {
 	last, err := time.Parse(time.RFC3339, end)
@@ -21,29 +21,29 @@ func eightDaysBefore(t *testing.T, end string) *pastNode {
 		start := last.Add(time.Duration(days-7)*day - 15*time.Hour)
 		n.moveTo(time.Since(start))
 		j := n.start("jobs/backup", fmt.Sprint("cron-", days), "")
-		n.moveTo(time.Since(start.Add(3*time.Hour + time.Second)))
+		n.moveTo(time.Since(start.Add(3*time.Hour + time.Minute)))
 		j.finish("")
 	}
-	n.moveTo(time.Since(last.Add(time.Minute)))
+	n.moveTo(time.Since(last.Add(5 * time.Minute)))
 	return n
 }
 
 func TestAWeekThatCrossesAChangeOfTheClocks(t *testing.T) {
 	for _, c := range []struct{ name, zone, end, job, week, hoursOfDays, day string }{
 		{
-			"an hour is repeated", "Europe/Berlin", "2026-10-25T14:30:00Z", `3:30:\d\d AM GMT\+1 3 h in 13 h 5\d min`,
+			"an hour is repeated", "Europe/Berlin", "2026-10-25T14:30:00Z", `3:31:\d\d AM GMT\+1 3 h in 13 h 5\d min`,
 			"^19 Mon 20 Tue .* 25 Sun$", "24,24,24,24,24,24", "^8:00 PM 25 Sun 4:00 AM 8:00 AM 12:00 PM$",
 		},
 		{
-			"the long day is over", "America/New_York", "2026-11-03T17:00:00Z", `12:00:\d\d AM EST 3 h in 13 h 5\d min`,
+			"the long day is over", "America/New_York", "2026-11-03T17:00:00Z", `12:01:\d\d AM EST 3 h in 13 h 5\d min`,
 			"^28 Wed .* 1 Sun 2 Mon 3 Tue$", "24,24,24,24,25,24", "^4:00 PM 8:00 PM 3 Tue 4:00 AM 8:00 AM$",
 		},
 		{
-			"a midnight is skipped", "America/Santiago", "2026-09-08T15:00:00Z", `12:00:\d\d AM GMT-3 3 h in 13 h 5\d min`,
+			"a midnight is skipped", "America/Santiago", "2026-09-08T15:00:00Z", `12:01:\d\d AM GMT-3 3 h in 13 h 5\d min`,
 			"^2 Wed .* 5 Sat 6 Sun 7 Mon 8 Tue$", "24,24,24,24,23,24", "^4:00 PM 8:00 PM 8 Tue 4:00 AM 8:00 AM$",
 		},
 		{
-			"a midnight is repeated", "America/Havana", "2026-11-03T17:00:00Z", `12:00:\d\d AM GMT-5 3 h in 13 h 5\d min`,
+			"a midnight is repeated", "America/Havana", "2026-11-03T17:00:00Z", `12:01:\d\d AM GMT-5 3 h in 13 h 5\d min`,
 			"^28 Wed .* 31 Sat 1 Sun 2 Mon 3 Tue$", "24,24,24,24,25,24", "^4:00 PM 8:00 PM 3 Tue 4:00 AM 8:00 AM$",
 		},
 	} {
