@@ -2370,7 +2370,7 @@ components:
       properties:
         resources: {type: array, items: {$ref: '#/components/schemas/Resource'}}
         counts: {$ref: '#/components/schemas/UseCounts'}
-        waiters: {type: array, items: {$ref: '#/components/schemas/Wait'}, description: 'The first 50 requests for any of the resources, each once, without their blockers'}
+        waiters: {type: array, items: {$ref: '#/components/schemas/Wait'}, description: 'The first 50 requests for any of the resources or a tree above one, each once, without their blockers'}
         waiter_count: {type: integer, minimum: 1, maximum: 1000}
         own_waiters: {type: array, items: {$ref: '#/components/schemas/Wait'}, description: "The first 50 of the counted requests that are the caller's, and ask for a persistent hold"}
         next: {type: string, description: Send it as `after` to get the next page. Absent on the last page}

@@ -90,9 +90,9 @@ func (v *View) IsParked(r *Request) bool {
 	return r.isUnresolved() && len(v.preview(r).Wants) == 0
 }
 
-// WaitingFor returns the first most requests that want one of the resources, in the order of the queue, and
-// whether there are more. It also returns those that select at ref, whatever matches. The resources
-// come from v.Resources. Only a reader of all names below its reference gets a request with a selector.
+// WaitingFor returns the first most requests that want one of the resources or a tree above one, in the order of
+// the queue, and whether there are more. It also returns those that select at ref, whatever matches. The
+// resources come from v.Resources. Only a reader of all names below its reference gets a request with a selector.
 //
 //go:noinline
 func (v *View) WaitingFor(ref string, resources []*Resource, most int) (queue []*Request, more bool) {
@@ -110,6 +110,12 @@ func (v *View) WaitingFor(ref string, resources []*Resource, most int) (queue []
 	}
 	for _, above := range referencesAbove(resources, ref) {
 		merged.addSelectors(above, wantsOne)
+	}
+	for _, above := range referencesAbove(resources, "") {
+		merged.add(above, func(r *Request) bool {
+			w, _ := r.want(Name{Reference, above})
+			return w.Scope == Tree && !r.isUnresolved()
+		})
 	}
 	slices.SortFunc(merged.requests, func(a, b *Request) int { return a.Place.compare(b.Place) })
 	if len(merged.requests) > most {

@@ -103,5 +103,9 @@ func TestTheListOfResourcesHasTheCallersRequestsForPersistentHolds(t *testing.T)
 		if own := list.OwnWaiters; len(list.Waiters) != 50 || len(own) != 1 || own[0].RunID != "booking" || own[0].Position != 57 {
 			t.Errorf("%d waiters are listed, and as the caller's %+v", len(list.Waiters), own)
 		}
+		ops.post("/v1/locks/acquire", `{"ref":"lab","scope":"tree","run_id":"tree","ttl":"1h","wait":"1h","poll":"0s"}`).is(202)
+		if count := ann.resources("ref=lab/a").WaiterCount; count != 58 {
+			t.Errorf("with a request for the tree, %d are waiting", count)
+		}
 	})
 }

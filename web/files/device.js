@@ -7,9 +7,11 @@ import {
   askToBorrow, askToKeepOut, askToRelease, askToRepair, askToWithdraw, mayRelease, mayWithdraw,
 } from "./hold.js";
 
-// ownRequest returns the request for a device that the user has made on the page, if that still waits.
-export const ownRequest = ({ ref }, { ownWaiters }, access) =>
-  ownWaiters.find((wait) => wait.ref === ref && mayWithdraw(wait, access));
+export const wants = (wait, { ref }) => wait.ref === ref || (wait.scope === "tree" && ref.startsWith(`${wait.ref}/`));
+
+// ownRequest returns the request for a device or its tree that the user has made on the page, if that still waits.
+const ownRequest = (device, { ownWaiters }, access) =>
+  ownWaiters.find((wait) => wants(wait, device) && mayWithdraw(wait, access));
 
 // persistentHold returns the hold without a job on the device itself, and of several the user's own.
 function persistentHold({ ref, holders }, access) {
@@ -49,5 +51,6 @@ export function rowActions(device, inventory, access) {
       : button("Break", () => askToBreak(name, hold, "back in service"))));
   const freezing = mayBreak && (freeze
     ? button("Unfreeze", () => askToUnfreeze(freeze)) : button("Freeze", () => askToFreezeDevice(name)));
-  return [request && button("Stop waiting", () => askToWithdraw(name, request)), borrow, bringBack, freezing, takeOut];
+  return [request && button("Stop waiting", () => askToWithdraw(request, request)),
+    borrow, bringBack, freezing, takeOut];
 }

@@ -99,6 +99,9 @@ dialog.oncancel = (event) => {
 dialog.addEventListener("close", () => shown.isSent && !dialog.open && leave()); // a second Escape cannot be prevented
 addEventListener("hashchange", () => location.hash !== shown.hash && leave());
 
+// hasActed reports whether the last dialog has sent its action.
+export const hasActed = () => "isSent" in shown;
+
 // dismiss closes the dialog in any case.
 export function dismiss() {
   shown = {};

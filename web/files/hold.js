@@ -66,9 +66,12 @@ export const askToBorrow = (names) => askForHold({
   facts: "No job gets it while you have it.", reason: "borrowed",
 });
 
+// unanswered has the run id of the last request for each reference, until that has worked. The next try uses it again,
+// so that it makes no second hold if the first has only been slow.
+const unanswered = new Map();
+
 function askForHold({ title, confirm, facts, names, nameField, isNamed = true, reason, end, isUrgent, mayGoFirst }) {
-  // The run id stays while the dialog is open, so that a second try after a lost response gets the same hold.
-  const run_id = newID();
+  let sentID;
   ask({
     title, confirm,
     facts: [h("p", {}, facts,
@@ -86,11 +89,14 @@ function askForHold({ title, confirm, facts, names, nameField, isNamed = true, r
     ],
     preview: ({ ref = names.ref }) => Promise.all([nameField && coveragePreview({ ref }), ref && persistentHolds(ref)]),
     async act({ ref = names.ref, reason, end, first, anyway }) {
-      await Promise.all([nameField && requireKnown(ref, anyway), requireNoOther(ref, run_id)]);
+      await Promise.all([nameField && requireKnown(ref, anyway), requireNoOther(ref, sentID)]);
+      const run_id = (sentID = unanswered.get(ref) ?? newID());
+      unanswered.set(ref, run_id);
       const { result } = await send("POST", "locks/acquire", {
         ...names, ref, run_id, reason, persistent: true, hold_for: end || undefined, wait, ttl, poll: "0s",
         first: Boolean(first) || undefined,
       });
+      unanswered.delete(ref);
       if (nameField || result === "queued") location.hash = linkToLock({ ref });
       return result === "queued" ? `Your request for ${ref} waits.` : `You hold ${ref}${names.scope ? " and all below" : ""}.`;
     },
@@ -156,7 +162,7 @@ export function askToWithdraw({ ref }, { run_id }) {
   ask({
     title: ["Stop waiting for ", path(ref), "?"],
     facts: h("p", {}, "The requests that wait behind yours move up."),
-    confirm: "Stop waiting", gone: "This request was granted or has left the queue meanwhile.",
+    confirm: "Stop waiting", gone: "This request no longer waits. If it was granted, you now hold the name.",
     async act() {
       // Without withdraw, the release also ends a hold that was granted meanwhile.
       await send("POST", "locks/release", { ref, run_id, withdraw: true });

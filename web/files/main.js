@@ -5,7 +5,7 @@ import { followPageKey, forgetPageKey, get, keepPageKey, pageKey, send } from ".
 import { attention, troubledResources } from "./attention.js";
 import { now, setClock } from "./clock.js";
 import { cluster, linkToNode, nodesDown, quorum, withoutLeader } from "./cluster.js";
-import { dismiss } from "./dialog.js";
+import { dismiss, hasActed } from "./dialog.js";
 import { byID, h, update } from "./dom.js";
 import { joined, nameText, plainPath, time } from "./format.js";
 import { askToFreeze } from "./freeze.js";
@@ -15,8 +15,8 @@ import { list, orders, readList } from "./list.js";
 import { follow } from "./live.js";
 import { lock, title } from "./lock.js";
 import { losses, readRecent, recentLosses } from "./losses.js";
-import { clearParts, fillPart } from "./parts.js";
-import { forgetAll } from "./readers.js";
+import { clearParts, fillPart, loading } from "./parts.js";
+import { forgetAll, forgetResources } from "./readers.js";
 import { resources } from "./resources.js";
 
 // The page reads again after busyMS if there were events, and after idleMS without: a failed node,
@@ -35,6 +35,8 @@ const state = {
   status: null, access: null, mustSignIn: false,
   // failure is why the last round failed. readAt is when one succeeded last.
   failure: null, readAt: null,
+  // isUpdating says that the views were read before the user's last action.
+  isUpdating: false,
   // round numbers the rounds of reading. Only the latest may change the views. statusRound has read the status.
   round: 0, statusRound: 0, isReading: false, hasChanged: false, endedAt: 0, timer: 0,
   isStreaming: null,
@@ -63,7 +65,7 @@ async function refresh() {
   if (round !== state.round) return;
   const failure = results.find((result) => result.reason)?.reason;
   const readAt = failure ? state.readAt : now();
-  Object.assign(state, { failure, isReading: false, endedAt: performance.now(), readAt });
+  Object.assign(state, { failure, isReading: false, isUpdating: false, endedAt: performance.now(), readAt });
   if (failure?.code === "unauthenticated") {
     return askToSignIn(state.access && (pageKey() ? failure.message : signedOut));
   }
@@ -134,12 +136,13 @@ function showHeader() {
   if (status) {
     update("health", h("span", { class: isWell ? "good" : "warn", "aria-hidden": "true" }, isWell ? "● " : "▲ "), joined(
       !isUnreachable && joined(quorum(status).words, status.leader ? `${status.leader.id} leads` : "no leader known"),
-      isLive ? "live" : h("b", { class: "warn" }, "not live")));
+      isLive ? (state.isUpdating ? "updating" : "live") : h("b", { class: "warn" }, "not live")));
   }
   update("user", access && access.user !== "nobody" && [access.user, h("button", { class: "plain", onclick: signOut }, "Sign out")]);
   byID("freeze").hidden = !mayBreakSome(access);
   byID("hold-tree").hidden = mayBreakSome(access) || !mayHoldSomeTree(access);
   document.body.classList.toggle("stale", Boolean(!status?.leader || failure));
+  document.body.classList.toggle("updating", state.isUpdating);
   update("banner", [...notices(isUnreachable), state.linkFailure].map((notice) => notice && h("p", {}, notice)));
 }
 
@@ -198,13 +201,14 @@ async function navigate() {
   if (byID("search").value.trim() !== search) byID("search").value = search;
   if (view !== state.view) { // the last view must not stand under this tab while the node is slow
     clearParts("attention", "list", "recent");
+    update("list", loading());
     state.view = view;
   }
   const wasInPanel = panel.contains(document.activeElement);
   showOnly(isCluster ? ["cluster"] : ["locks", name && "lock"]);
   if (name && panel.dataset.name !== JSON.stringify(name)) {
     clearParts("lock");
-    update("lock", title(name));
+    update("lock", title(name), loading());
     panel.focus();
   }
   if (!name && wasInPanel) document.querySelector(".chosen .name")?.focus();
@@ -275,7 +279,15 @@ const suggestedRef = () => chosenName()?.ref ?? byID("search").value.trim();
 byID("freeze").onclick = () => askToFreeze(suggestedRef());
 byID("hold-tree").onclick = () => askToHold(suggestedRef(), false);
 // A dialog may have changed something, and the event about it may be late.
-byID("action").onclose = () => state.mustSignIn || refresh();
+byID("action").onclose = () => {
+  if (state.mustSignIn) return;
+  if (hasActed()) {
+    forgetResources();
+    state.isUpdating = true;
+    showHeader();
+  }
+  refresh();
+};
 
 let typing;
 byID("search").oninput = ({ target }) => {

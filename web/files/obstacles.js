@@ -72,7 +72,7 @@ function waitersElsewhere(waits, counted) {
   const place = (wait) => [lockLink(wait), wait.others > 0 && ` (and ${wait.others} more)`];
   const line = (same) => h("div", {}, holder(same[0]), same[0].where ? " for a resource below " : " for ",
     separated(", ", same.slice(0, maxBlockers).map(place)));
-  return runs.length > 0 && fact("Waiting elsewhere", runs.slice(0, maxElsewhere).map(line),
+  return runs.length > 0 && fact("Waiting", runs.slice(0, maxElsewhere).map(line),
     runs.length > maxElsewhere && sub("and others"));
 }
 

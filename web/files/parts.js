@@ -12,6 +12,9 @@ const subjects = new Map();
 const subjectOf = (id) => (id === "lock"
   ? JSON.stringify([chosenName(), address().get("after")]) : link({ key: "", ref: "", after: "" }));
 
+// loading keeps a part that has not been read from looking empty.
+export const loading = () => h("p", { class: "pending" }, "Loading …");
+
 export function clearParts(...ids) {
   for (const id of ids) {
     update(id);

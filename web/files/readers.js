@@ -55,5 +55,10 @@ export function remembered(key, lifetimeMS, read) {
   return memory.get(key);
 }
 
+// forgetResources makes the next reads of resources ask the node, after an action that may have changed them.
+export function forgetResources() {
+  for (const slot of readers.keys()) if (slot !== "spans") readers.delete(slot);
+}
+
 // forgetAll keeps what one user has read from the next user.
 export const forgetAll = () => memory.clear();

@@ -1,7 +1,7 @@
 // The devices: which are free, in use or out of service, and their one queue. They come from the node's own table.
 
 import { address, linkToLock } from "./address.js";
-import { ownRequest, rowActions } from "./device.js";
+import { rowActions, wants } from "./device.js";
 import { h } from "./dom.js";
 import {
   blockedUntil, commands, duration, hasEnded, joined, linked, number, ownReason, path, program, sameRun, separated, sub,
@@ -58,8 +58,18 @@ const empty = (filter) => (filter
 
 const note = (...parts) => h("div", { class: "sub whole" }, joined(...parts));
 
+// requestNote tells of the user's own request for a device, or else of a request for its tree, which jobs cannot pass.
+function requestNote(device, { ownWaiters, queue }) {
+  const own = ownWaiters.find((wait) => !wait.any && wants(wait, device));
+  const wait = own ?? queue.find((other) => other.ref !== device.ref && !other.parked && wants(other, device));
+  if (!wait) return false;
+  const tree = wait.ref !== device.ref && [" for all of ", path(wait.ref)];
+  return note(h("b", { class: "warn" }, own ? "your request waits" : "a tree lock waits", tree), linked(wait.reason),
+    `for ${duration(wait.waited_ms)}`);
+}
+
 function row(resource, inventory, status, access) {
-  const { ref, holders } = resource, state = stateOf(resource), request = ownRequest(resource, inventory, access);
+  const { ref, holders } = resource, state = stateOf(resource);
   const jobsLast = holders.toSorted((a, b) => Boolean(a.session) - Boolean(b.session));
   return resourceRow(ref,
     h("td", {}, h("b", { class: resource.failing ? "bad" : state }, states[state]), freezeLines(resource),
@@ -68,9 +78,7 @@ function row(resource, inventory, status, access) {
         hold.user, ownReason(hold), hold.failure && ["failed: ", text(hold.failure)],
         hold.ends_at && `${timeLeft(hold.ends_at)} left`)),
       holders.length > maxHolds && note("and others"),
-      request && note(h("b", { class: "warn" }, "your request waits"), linked(request.reason),
-        `for ${duration(request.waited_ms)}`),
-      trackRecord(resource)),
+      requestNote(resource, inventory), trackRecord(resource)),
     h("td", {}, labelList(resource)),
     h("td", { class: "num" }, status.leader && separated(" ", rowActions(resource, inventory, access))));
 }
@@ -80,7 +88,7 @@ function waiter(wait) {
   return h("li", { "data-key": wait.request }, h("span", { class: "sub" }, number(wait.position)),
     h("div", {}, program(wait), sub(joined(
       wait.where ? selector(wait, name) : wait.any ? [`any ${wait.any} of `, name, ` and ${wait.pool_size - 1} more`] : name,
-      wait.user, linked(wait.reason), wait.first && "goes first",
+      wait.scope === "tree" && "and all below", wait.user, linked(wait.reason), wait.first && "goes first",
       wait.parked && h("span", { class: "warn" }, "parked"))), sameRun(wait)),
     h("span", { class: "sub" }, duration(wait.waited_ms)));
 }

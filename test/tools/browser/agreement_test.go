@@ -120,6 +120,25 @@ func TestTheRowAndThePanelOfADeviceAgree(t *testing.T) {
 	b.sees("#lock", "os=android Take out of service … Holder .*borrowed.* Release …")
 }
 
+func TestResourcesShowATreeLockThatWaits(t *testing.T) {
+	c, b := newCluster(t), newBrowser(t)
+	c.post("/v1/resources/set", `{"ref":"lab/p1"}`)
+	c.post("/v1/resources/set", `{"ref":"lab/p2"}`)
+	c.acquire("lab/p2", "ci", "tests on runner", "", "")
+	b.open(c.link(c.Nodes[0], c.user("anna", "lock lab")) + "&ref=lab")
+	b.sees("#lock", "In a terminal")
+	b.clickOn("Take a tree lock")
+	b.sees("dialog", "^Take a tree lock")
+	b.press("a new switch\r")
+	b.sees("#lock", "Waiting: 1")
+	b.show("view=resources")
+	b.sees(".tiles, aside", "1 waiting The queue 1 .*lab · and all below · anna")
+	b.sees(`[data-key="lab/p1"]`, "^lab/p1 free your request waits for all of lab · a new switch .* Stop waiting$")
+	b.open(c.link(c.Nodes[0], c.user("ben", "lock lab/p1")) + "&view=resources")
+	b.sees("#list tbody", "^lab/p1 free a tree lock waits for all of lab .* Borrow")
+	b.look("tree-waits")
+}
+
 func TestADialogListsTheJobsThatWaitElsewhere(t *testing.T) {
 	n, b := newPastNode(t, 0), newBrowser(t)
 	b.open(n.url)
@@ -130,11 +149,11 @@ func TestADialogListsTheJobsThatWaitElsewhere(t *testing.T) {
 	n.start("production", "d", "")
 	n.start("production", "e", "")
 	b.reads("prod", "Unfreeze …",
-		`Waiting elsewhere ci on runner-3 for prod/x \(and 1 more\) ci on runner-3 for prod/y/z`, "production")
+		`Waiting ci on runner-3 for prod/x \(and 1 more\) ci on runner-3 for prod/y/z`, "production")
 
 	n.start("stage", "tree", `,"scope":"tree"`)
 	n.start("stage/x", "f", "")
-	b.reads("stage", "Break …", "Waiting elsewhere ci on runner-3 for stage/x", "prod")
+	b.reads("stage", "Break …", "Waiting ci on runner-3 for stage/x", "prod")
 
 	n.start("node", "g", "")
 	n.start("node/x", "h", "")
@@ -144,7 +163,7 @@ func TestADialogListsTheJobsThatWaitElsewhere(t *testing.T) {
 	n.post("/v1/resources/set", `{"ref":"lab/pixel","labels":{"os":"android"}}`)
 	n.post("/v1/freezes/set", `{"ref":"lab/pixel","reason":"broken"}`)
 	n.start("lab", "j", `,"where":["os=android"]`)
-	b.reads("lab/pixel", "Unfreeze …", "Waiting elsewhere ci on runner-3 for a resource below lab", "prod")
+	b.reads("lab/pixel", "Unfreeze …", "Waiting ci on runner-3 for a resource below lab", "prod")
 }
 
 func TestAnUnblockedJobIsNeitherLostNorInUse(t *testing.T) {

@@ -2,6 +2,7 @@ package browser
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -15,8 +16,15 @@ import (
 func (n *pastNode) delaying() (url string, verdicts chan<- bool) {
 	waiting := make(chan bool)
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodGet || <-waiting {
+		if r.Method == http.MethodGet {
 			n.handler.ServeHTTP(w, r)
+			return
+		}
+		body, _ := io.ReadAll(r.Body)
+		if <-waiting { // even if the browser has given up
+			response := n.send(r.Method, r.URL.Path, string(body))
+			w.WriteHeader(response.Code)
+			_, _ = response.Body.WriteTo(w)
 			return
 		}
 		http.Error(w, `{"code":"overloaded","detail":"the node is busy"}`, http.StatusTooManyRequests)
@@ -59,6 +67,27 @@ func TestAnActionThatWasSentShowsItsResultHoweverTheUserLeaves(t *testing.T) {
 			b.sees("dialog", "^$")
 		}
 	}
+}
+
+func TestASlowRequestAndItsRepeatInAnotherDialogAreOne(t *testing.T) {
+	n, b := newPastNode(t, 0), newBrowser(t)
+	url, verdicts := n.delaying()
+	n.post("/v1/resources/set", `{"ref":"lab/pixel"}`)
+	n.start("lab/pixel", "ci", "")
+	b.open(url + "/#view=resources")
+	for _, state := range []string{"It may have worked", "Sent. Waiting"} {
+		b.press(kb.Escape)
+		b.sees("dialog", "^$")
+		b.clickOn("Borrow")
+		b.sees("dialog", "^Borrow lab/pixel")
+		b.click("#action-confirm")
+		b.sees("dialog", state)
+	}
+	verdicts <- true
+	verdicts <- true
+	b.sees("#lock", "Waiting: ")
+	b.sees("#health", "live$")
+	b.lacks("#lock", "Waiting: 2")
 }
 
 func TestBackClosesADialogThatHasSentNothing(t *testing.T) {

@@ -2,6 +2,9 @@ package browser
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -34,8 +37,35 @@ func TestASilentNodeIsMarkedWhileTheUserClicksAndScrolls(t *testing.T) {
 		t.Errorf("the window and the banner are at %s", top)
 	}
 	b.screenshot("stale-phone")
+	b.follow("#views", "Jobs")
+	b.sees("#list", "^Loading")
 	c.Nodes[0].Signal(syscall.SIGCONT)
 	b.sees("#health", "· live$")
+}
+
+func TestTheViewsAreMarkedUntilTheyShowTheResultOfAnAction(t *testing.T) {
+	n, b := newPastNode(t, 0), newBrowser(t)
+	n.post("/v1/resources/set", `{"ref":"lab/pixel"}`)
+	var slow sync.RWMutex
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v1/resources" {
+			slow.RLock()
+			defer slow.RUnlock()
+		}
+		n.handler.ServeHTTP(w, r)
+	}))
+	t.Cleanup(func() { proxy.CloseClientConnections(); proxy.Close() })
+	b.open(proxy.URL + "/#view=resources")
+	b.clickOn("Borrow")
+	b.sees("dialog", "^Borrow lab/pixel")
+	slow.Lock()
+	resume := sync.OnceFunc(slow.Unlock)
+	defer resume()
+	b.click("#action-confirm")
+	b.sees("#health, .updating #list tbody", "updating lab/pixel free")
+	resume()
+	b.sees("#health", "live$")
+	b.lacks("#list tbody", "free")
 }
 
 func TestTimesFollowTheClustersClock(t *testing.T) {
