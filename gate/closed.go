@@ -132,7 +132,7 @@ func (t *Table) endTimer(kind TimerKind, token uint64) bool {
 	return true
 }
 
-// IsUnblocking reports whether the ending is that of breakWindow, which has taken no hold from anybody.
+// IsUnblocking reports whether the ending comes from breakWindow. Its hold had already ended before the break.
 func (e *Ending) IsUnblocking() bool { return e.Ended != 0 }
 
 // breakWindow opens a name that a window keeps closed, unless a job is still stopping there. The list of breaks has
