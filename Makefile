@@ -23,7 +23,6 @@ NEW         ?= today
 RELEASE_GO  ?= go1.27.5
 VERSION     = $(shell sed -n 's/^const Version = "\(.*\)"/\1/p' internal/buildinfo/buildinfo.go)
 PLATFORMS   ?= linux/amd64 linux/arm64 darwin/arm64
-STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 MODULES     = $(filter-out build/%,$(dir $(wildcard go.mod */go.mod */*/go.mod */*/*/go.mod)))
 # More flags for the benchmarks: run "go run . -help" in bench/ and in bench/peers/.
 BENCHFLAGS  ?=
@@ -113,7 +112,8 @@ test: ## run the tests that need only Go (LENGTH=long: slow ones, too)
 lint: ## run the linters of all languages, and govulncheck
 	@unformatted=$$(gofmt -l $(filter-out build/,$(wildcard */))) || exit 1; \
 		if [ -n "$$unformatted" ]; then echo "gofmt -w these:"; echo "$$unformatted"; exit 1; fi
-	@set -ex; for module in $(MODULES); do $(GO) vet -C $$module ./...; $(GO) run -C $$module $(STATICCHECK) ./...; done
+	@set -ex; staticcheck=$$($(GO) -C test/tools tool -n staticcheck); \
+		for module in $(MODULES); do (cd $$module; $(GO) vet ./...; "$$staticcheck" ./...); done
 	$(TEST) ./internal/archtest
 	scripts/lint/run.sh
 	scripts/vulncheck.sh

@@ -12,11 +12,11 @@ database=$(mktemp -d)
 trap 'rm -rf "$database"' EXIT
 
 source=$(cd "$database" && go mod download -json "golang.org/x/vulndb@$vulndb" | sed -n 's/^.*"Dir": "\(.*\)",$/\1/p')
-go run "golang.org/x/vulndb/cmd/indexdb@$vulndb" -vulns "$source/data/osv" -out "$database"
-GOBIN=$database go install golang.org/x/vuln/cmd/govulncheck@v1.11.0
+go -C "$source" run ./cmd/indexdb -vulns data/osv -out "$database"
+govulncheck=$(go -C test/tools tool -n govulncheck)
 
 code=0
-"$database/govulncheck" -db "file://$database" ./cmd/... ./client/... >"$database/report" || code=$?
+"$govulncheck" -db "file://$database" ./cmd/... ./client/... >"$database/report" || code=$?
 # Exit code 3 means findings. Those in the standard library depend on the Go that is installed,
 # so no commit can mend them. They are shown, and fail the check only with VULN_STRICT=1.
 if [[ $code == 3 && -z ${VULN_STRICT:-} ]] &&
