@@ -334,7 +334,7 @@ func jitter(d time.Duration) time.Duration {
 func spelledAs(list []*node, raw string) string {
 	withoutDot := func(address string) string {
 		scheme, host, _ := strings.Cut(address, "://")
-		return scheme + "://" + hostname.Canonical(host)
+		return scheme + "://" + hostname.CanonicalAddress(host)
 	}
 	raw = canonicalURL(raw)
 	for _, at := range list {

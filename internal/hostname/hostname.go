@@ -6,16 +6,21 @@ import (
 	"strings"
 )
 
-// Canonical returns a HOST or a HOST:PORT in lower case and without a final dot, as TLS and certificates spell it.
+// Canonical returns a host in lower case and without a final dot, as TLS and certificates spell it.
 // The zone of an IPv6 address stays as it is.
-func Canonical(address string) string {
+func Canonical(host string) string {
+	if address, zone, found := strings.Cut(host, "%"); found {
+		return strings.ToLower(address) + "%" + zone
+	}
+	return strings.ToLower(strings.TrimSuffix(host, "."))
+}
+
+// CanonicalAddress is Canonical for a HOST or a HOST:PORT.
+func CanonicalAddress(address string) string {
 	if host, port, err := net.SplitHostPort(address); err == nil {
 		return net.JoinHostPort(Canonical(host), port)
 	}
-	if host, zone, found := strings.Cut(address, "%"); found {
-		return strings.ToLower(host) + "%" + zone
-	}
-	return strings.ToLower(strings.TrimSuffix(address, "."))
+	return Canonical(address)
 }
 
 // IsLoopback reports whether connections to host never leave this machine. It trusts no name except localhost,

@@ -2,12 +2,12 @@ package hostname
 
 import "testing"
 
-func TestCanonical(t *testing.T) {
+func TestCanonicalAddress(t *testing.T) {
 	for given, want := range map[string]string{
 		"Locks.Corp.Test.": "locks.corp.test", "N1.:7410": "n1:7410", "*.A.test.": "*.a.test", "10.0.0.1:1": "10.0.0.1:1",
 		"[FD00::1]:7410": "[fd00::1]:7410", "[FD00::1]": "[fd00::1]", "[FE80::1%enP2s0]:1": "[fe80::1%enP2s0]:1", "": "",
 	} {
-		if got := Canonical(given); got != want {
+		if got := CanonicalAddress(given); got != want {
 			t.Errorf("%q: %q, want %q", given, got, want)
 		}
 	}

@@ -56,7 +56,7 @@ func proxyFor(request *http.Request) (*url.URL, error) {
 		return nil, nil
 	}
 	if host := request.URL.Hostname(); strings.HasSuffix(host, ".") { // NO_PROXY may name it without that dot
-		same := &url.URL{Scheme: request.URL.Scheme, Host: hostname.Canonical(request.URL.Host)}
+		same := &url.URL{Scheme: request.URL.Scheme, Host: hostname.CanonicalAddress(request.URL.Host)}
 		if proxy, err := http.ProxyFromEnvironment(&http.Request{URL: same}); proxy == nil {
 			return nil, err
 		}

@@ -112,7 +112,7 @@ func (p *ClientPort) resolve(peerAddress string) error {
 		return refuse("advertise", "--advertise %s: clients beyond loopback use TLS, so give https://%s, "+
 			"or let them speak plain HTTP with --insecure", p.Advertise, u.Host)
 	}
-	p.URL = u.Scheme + "://" + hostname.Canonical(u.Host)
+	p.URL = u.Scheme + "://" + hostname.CanonicalAddress(u.Host)
 	for _, name := range []string{u.Hostname(), host, peerHost} {
 		if name = hostname.Canonical(name); name != "" && !slices.Contains(p.Hosts, name) {
 			p.Hosts = append(p.Hosts, name)

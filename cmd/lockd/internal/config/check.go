@@ -202,10 +202,10 @@ func parseMemberList(flag string, list []string) ([]bootstrap.Member, error) {
 				flag, item, memberid.BrokenRule(name), nameAdvice(name))
 		case names[name]:
 			return nil, refuse(flag, "--%s: the name %s appears twice", flag, name)
-		case addresses[hostname.Canonical(address)]:
+		case addresses[hostname.CanonicalAddress(address)]:
 			return nil, refuse(flag, "--%s: two nodes have the address %s", flag, address)
 		}
-		names[name], addresses[hostname.Canonical(address)] = true, true
+		names[name], addresses[hostname.CanonicalAddress(address)] = true, true
 		members = append(members, bootstrap.Member{Name: name, Address: address})
 	}
 	return members, nil
