@@ -104,6 +104,9 @@ type Acquire struct {
 	Persistent bool
 	// Latest ends the user's older request with Latest for the same names (rule 19). It needs Wait and a seq.
 	Latest bool
+	// Extend gives holds that the run has already the end that HoldFor asks for, counted from now. A hold
+	// in a session gets that end when it leaves the session, and is kept until then (rules 22 and 24).
+	Extend bool
 	// MinHold is the length of the window of each new hold (rule 20); zero for none.
 	MinHold time.Duration
 	Reason  string
@@ -113,9 +116,6 @@ type Acquire struct {
 	// of it, and takes nothing.
 	Resume uint64
 	Attributes
-	// Extend gives holds that the run has already the end that HoldFor asks for, counted from now. A hold
-	// in a session gets that end when it leaves the session, and is kept until then (rules 22 and 24).
-	Extend bool
 	// Open, unless it is nil, first opens Command.Session if that is only reserved (rule 8). Its Nonce does
 	// not count.
 	Open *OpenSession
