@@ -103,7 +103,7 @@ func (r *request) checkLifetime(op *gate.Acquire, f acquireFields) {
 		r.refuseField("wait", "needs session or ttl, so that the request ends with its client; send one of them")
 	case !hasLease && !f.persistent && op.HoldFor == 0 && !op.Extend && !r.has("session"):
 		r.refuseField("ttl", `is missing; send a ttl such as "1m" and renew it, or "persistent": true for a lock that `+
-			"outlives a crash. If lockctl has sent this, upgrade it: since 0.10.0, an acquire must name its lifetime")
+			"outlives a crash")
 	}
 }
 
