@@ -215,6 +215,7 @@ func TestOperationsUpgradeGoBackAndFinishUnderLoad(t *testing.T) {
 	stop()
 	u.AwaitEqualTables(20*time.Second, u.Nodes...)
 	u.lockctl(0, "", "snapshot", "save", file)
+	expectExit(t, 75, "install the version", old, "restart", "--socket", n1.Socket())
 	expectExit(t, 1, "finished the upgrade", old, "init", "--from", file, "--data-dir", t.TempDir())
 
 	line, _ := exec.Command(binaries.Lockctl(), "member", "invite", "n4", "--socket", n1.Socket()).Output()

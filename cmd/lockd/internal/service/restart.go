@@ -120,6 +120,9 @@ func checkLevel(s *api.Status) error {
 	const stopAll = "stop all nodes, upgrade them together, and start them again"
 	isTooOld := func(m api.Member) bool { return m.ID == s.Node && m.MaxLevel < gate.MinLevel }
 	switch {
+	case s.Level > gate.MaxLevel:
+		return fmt.Errorf("the cluster is at level %d, and this release knows only level %d; install the version "+
+			"that the node runs", s.Level, gate.MaxLevel)
 	case s.Level >= gate.MinLevel, s.CatchingUp:
 		return nil
 	case !slices.ContainsFunc(s.Members, isTooOld):
