@@ -70,9 +70,13 @@ func nestedRing(l *log) {
 
 func TestLogsOfTheNewestLevelReachItsBounds(t *testing.T) {
 	want := map[string][]gate.Code{
-		"duplicates":  {gate.Queued, gate.Overloaded},
-		"broken-jobs": {gate.Broken, gate.Occupied},
-		"nested-ring": {gate.Deadlock, gate.Overloaded},
+		"duplicates":    {gate.Queued, gate.Overloaded},
+		"broken-jobs":   {gate.Broken, gate.Occupied},
+		"nested-ring":   {gate.Deadlock, gate.Overloaded},
+		"metered-lab":   {gate.NoMatch, gate.Queued, gate.Overloaded},
+		"nested-lab":    {gate.Queued, gate.Overloaded},
+		"kept-breaks":   {gate.Broken, gate.Queued, gate.NotHeld},
+		"unnamed-waits": {gate.Queued, gate.Acquired, gate.Released},
 	}
 	for _, w := range workloadsOf(gate.MaxLevel) {
 		if want[w.name] == nil {

@@ -45,6 +45,10 @@ var workloads = []workload{
 	{"duplicates", 6, duplicates},
 	{"broken-jobs", 6, brokenJobs},
 	{"nested-ring", 6, nestedRing},
+	{"metered-lab", 7, meteredLab{devices: 1000, selectors: 200}.play},
+	{"nested-lab", 7, meteredLab{devices: 600, isNested: true}.play},
+	{"kept-breaks", 7, keptBreaks},
+	{"unnamed-waits", 7, unnamedWaits},
 }
 
 func workloadsOf(level uint32) []workload {
