@@ -102,6 +102,41 @@ func (s sample) checkState(t *testing.T, k *caller) {
 		checkLevel6(t, k, "snapshot6")
 		checkLevel6(t, k, "log6")
 	}
+	if s.level >= 7 {
+		checkLevel7(t, k, "snapshot7")
+		checkLevel7(t, k, "log7")
+	}
+}
+
+// checkLevel7 checks what the function fill7 of make-sample.sh has stored below base.
+func checkLevel7(t *testing.T, k *caller, base string) {
+	t.Helper()
+	// The broken job's lock is kept for a year after the sample was made.
+	if held := k.lock(base + "/schema").Holders; len(held) > 0 {
+		if !held[0].Kept || held[0].Failure != "it was broken" {
+			t.Errorf("%s/schema is now held as %+v", base, held)
+		}
+	} else if got := read[api.History](k.get("/v1/history?ref=" + base + "/schema")).Endings; len(got) == 0 ||
+		time.Since(got[0].AcquiredAt) < 365*24*time.Hour {
+		t.Errorf("%s/schema has ended early: %+v", base, got)
+	}
+	if got := k.lock(base + "/unnamed").Holders; len(got) != 1 || !strings.HasPrefix(got[0].RunID, "run-") {
+		t.Errorf("the wait without a run id has left %+v", got)
+	}
+}
+
+// checkLevel7Response is for the directory only, because a restore drops the stored responses.
+func checkLevel7Response(t *testing.T, k *caller, base string) {
+	t.Helper()
+	ref := base + "/judged"
+	held := k.lock(base + "/same-session").Holders
+	if len(held) != 1 {
+		t.Fatalf("%s/same-session is now held as %+v", base, held)
+	}
+	repeat := map[string]any{"ref": ref, "run_id": "judged", "session": held[0].Session, "seq": 2, "success": true}
+	if got := read[api.LockReleased](k.post(http.StatusOK, "/v1/locks/release", repeat)); got.Verdict != "success" {
+		t.Errorf("a repeat of the release of %s now gets %+v", ref, got)
+	}
 }
 
 // checkLevel6 checks what the function fill6 of make-sample.sh has stored below base.
@@ -303,7 +338,10 @@ func (s sample) checkOtherFiles(t *testing.T, c *real.Cluster, dir string) {
 		return err == nil && strings.Contains(string(text), `"kind":"released"`)
 	})
 	breaks := 2
-	if s.level >= 6 {
+	switch {
+	case s.level >= 7:
+		breaks = 6
+	case s.level >= 6:
 		breaks = 4
 	}
 	if got := strings.Count(string(text), `"kind":"broken"`); got != breaks {
@@ -339,6 +377,10 @@ func TestANodeStartsWithTheFilesOfEachRelease(t *testing.T) {
 			if s.level >= 6 {
 				checkLevel6Requests(t, k, "snapshot6")
 				checkLevel6Requests(t, k, "log6")
+			}
+			if s.level >= 7 {
+				checkLevel7Response(t, k, "snapshot7")
+				checkLevel7Response(t, k, "log7")
 			}
 			s.checkOtherFiles(t, c, dir)
 		}

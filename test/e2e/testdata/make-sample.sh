@@ -122,6 +122,24 @@ has_used_token() {
 	lockctl --credentials "$1.lockd" --addr "http://127.0.0.1:$port" list && admin user show "$1" -o json | grep last_used_on
 }
 
+# fill7 stores what level 7 adds, below the reference $1.
+fill7() {
+	local session token job
+	session=$(post sessions '{"ttl":"24h"}' | field id)
+	job='"ref":"'"$1"'/schema","run_id":"migration","session":"'"$session"'"'
+	token=$(post locks/acquire '{'"$job"',"keep_on_failure":"8760h"}' | field token)
+	post locks/break '{"ref":"'"$1"'/schema","token":'"$token"',"reason":"it hangs"}'
+	post "sessions/$session" '' -X DELETE
+	# The stored response to the release has a verdict.
+	session=$(post sessions '{"ttl":"24h"}' | field id)
+	job='"ref":"'"$1"'/judged","run_id":"judged","session":"'"$session"'"'
+	post locks/acquire '{'"$job"',"seq":1}'
+	post locks/release '{'"$job"',"seq":2,"success":true}'
+	post locks/acquire '{"ref":"'"$1"'/same-session","run_id":"other","session":"'"$session"'"}'
+	post locks/acquire '{"ref":"'"$1"'/unnamed","run_id":"before","hold_for":"1s"}'
+	post locks/acquire '{"ref":"'"$1"'/unnamed","ttl":"24h","wait":"1m"}'
+}
+
 cat >lockd.yaml <<EOF
 name: n1
 data-dir: data
@@ -149,6 +167,7 @@ fill3 snapshot
 fill4 snapshot4
 fill5 snapshot5
 fill6 snapshot6
+fill7 snapshot7
 sleep 2 # for the snapshot
 stop "$n1"
 
@@ -158,6 +177,7 @@ fill3 log
 fill4 log4
 fill5 log5
 fill6 log6
+fill7 log7
 token=$(post locks/acquire '{"ref":"late","persistent":true,"run_id":"fourth"}' | sed -nE 's/.*"token":([0-9]+).*/\1/p')
 echo "next token: $((token + 1))"
 admin snapshot save backup
