@@ -201,9 +201,7 @@ func (x *execution) runLocked(ctx context.Context, process *supervise.Process) e
 		return exit.Silent(exit.Lost)
 	}
 	if supervise.IsCommandError(err) {
-		err = advice.CannotStart(err)
-		x.release(ctx, failedStart(ctx, err))
-		return err
+		return x.releaseAfterFailedStart(ctx, advice.CannotStart(err))
 	}
 	if err != nil {
 		x.abandon(ctx)
