@@ -8,12 +8,13 @@ lockctl run -n jobs/backup -- backup   # do not wait: exit with 75 if the lock i
 // runSummary is the description in the help, which must fit two screens. The manual has runDescription.
 const runSummary = `CMD finds LOCKD_REF, LOCKD_FENCE (the fencing token) and LOCKD_LABEL_* in its environment.
 If the lock is lost, lockctl stops CMD and what it has started, and exits with 79.
-Your shell handles >, | and && outside the lock: put them inside sh -c '...'.
-For a cron job that one of several machines must run, let cron try more than once a night:
-  lockctl run --once 12h jobs/backup -- backup
+The lock lasts until CMD's background processes have exited, except those under setsid -f or nohup.
+Your shell handles >, | and && outside the lock: put them inside bash -o pipefail -c '...'.
+For a cron job that one of several machines must run, use --once 12h and several attempts a night.
 To let a script lock itself, begin it with this line, in sh, bash or zsh:
-  [ "${LOCKED-}" != "$0" ] && exec env LOCKED="$0" \
-    lockctl run --inside prod/db -- "${BASH:-${ZSH_NAME:-sh}}" "-${-%[cs]*}" "$0" "$@"; unset LOCKED
+  [ "${LOCKED-}" != "$0" ] && exec env LOCKED="$0" lockctl run --inside prod/db -- \
+    "${BASH:-${ZSH_NAME:-sh}}" $(set +o | grep -o '[-]o pipefail') "-${-%[cs]*}" \
+    "$0" "$@"; unset LOCKED
 "man lockctl-run", or docs/lockctl/commands.md, has the details and more examples.`
 
 const runDescription = `lockctl waits for the lock, runs CMD and releases the lock when CMD and its background
@@ -28,7 +29,8 @@ holder has. LOCKD_OUTER_RUNS and LOCKD_OUTER_FENCES tell a nested lockctl what i
 A nested run inherits --through, and passes a freeze above the running job.
 
 Your shell handles >, | and && outside the lock, even if CMD is skipped. Put them inside it with
-sh -c '...', or in a script.
+bash -o pipefail -c '...', or in a script. Without pipefail, a pipeline hides the failure of its
+first command.
 
 With --any N the references are a pool. lockctl locks N of them, and LOCKD_REF has only
 those. With --where or --select the pool is the resources below REF ("lockctl resource"). A
@@ -38,7 +40,8 @@ labels in variables such as LOCKD_LABEL_SERIAL. "lockctl freeze" takes a referen
 If CMD fails, "lockctl history" and the next holder are told: its CMD finds the text in
 LOCKD_PREVIOUS_FAILURE. With --keep-on-failure the lock stays held instead, until a retry
 with the same --run-id succeeds, a person releases it, or it expires. A CMD that cannot start is a
-failure that keeps and blocks nothing. lockctl records it only if the lock is free.
+failure that keeps and blocks nothing. lockctl records it only if the lock is free, is not from a
+pool, and has no earlier failure that the next holder must hear of.
 
 CMD succeeds if it exits with 0 and was not cancelled. With --until-success, only a success
 blocks the name for --min-hold, so CMD must be safe to repeat. With -E 0, a job that is skipped
