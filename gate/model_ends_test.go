@@ -13,6 +13,7 @@ import (
 func (m *model) release(session gate.SessionID, op *gate.Release) gate.Result {
 	own, others := m.withdrawable(op.Run)
 	namesToken := slices.ContainsFunc(op.Gives, func(g gate.Give) bool { return g.Token != 0 })
+	endable := slices.Concat(own, m.retriesGivenUp(op, others))
 	var given []gate.Hold
 	var withdrawn []gate.Request
 	result := gate.Result{Code: gate.Released, Run: op.Run}
@@ -27,12 +28,9 @@ func (m *model) release(session gate.SessionID, op *gate.Release) gate.Result {
 		if has && isKeptFailure(h) && op.Claim == gate.NoClaim && give.Token == 0 { // rule 29
 			has = false
 		}
-		wanting := those(those(own, wantsName(give.Name)), func(r gate.Request) bool {
+		wanting := those(those(endable, wantsName(give.Name)), func(r gate.Request) bool {
 			return !namesToken || !r.Deferred || !m.isPrivate(r.Session) || !session.IsZero()
 		})
-		if has && h.IsKept() && give.Token == h.Token { // it also ends the retry, whoever has sent that
-			wanting = append(wanting, those(others, wantsName(give.Name))...)
-		}
 		switch {
 		case has && m.wouldEnd(give, h.Token, h.Session):
 			given = append(given, h)
@@ -79,6 +77,16 @@ func (m *model) release(session gate.SessionID, op *gate.Release) gate.Result {
 		m.endSession(*s, gate.EndClosed)
 	}
 	return result
+}
+
+// retriesGivenUp returns the requests of other clients that wait for a kept hold whose token op names (rule 32).
+func (m *model) retriesGivenUp(op *gate.Release, others []gate.Request) (retries []gate.Request) {
+	for _, give := range op.Gives {
+		if h, has := m.held(op.Run, give.Name); has && h.IsKept() && give.Token == h.Token && !op.Withdraw {
+			retries = append(retries, those(others, wantsName(give.Name))...)
+		}
+	}
+	return retries
 }
 
 // wouldEnd reports whether the release that is being applied may end the hold with that token and session.
