@@ -44,6 +44,7 @@ func parserUses(s *source) (wrong []string) {
 
 func TestAnotherFamilyAndTheParserAreFound(t *testing.T) {
 	const file = ctl + "cmd/stop/x.go"
-	wantOne(t, importedFamilies(mustParse(t, file, "package x\nimport _ \"lockd/"+ctl+"cmd/lock\"\n")), "cmdutil")
+	importsFamily := fmt.Sprintf("package x\nimport _ %q\n", path.Join(module, ctl, "cmd/lock"))
+	wantOne(t, importedFamilies(mustParse(t, file, importsFamily)), "cmdutil")
 	wantOne(t, parserUses(mustParse(t, file, "package x\nfunc f(c *cli.Context, ctx context.Context) {}\n")), "bind")
 }

@@ -146,6 +146,7 @@ func TestTheRecipesWork(t *testing.T) {
 	emptyState := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	t.Cleanup(emptyState.Close)
 	pages, _ := filepath.Glob(filepath.Join(real.Root(), "docs/recipes/*.md"))
+	pages = slices.DeleteFunc(pages, func(page string) bool { return filepath.Base(page) == "php.md" }) // see test/e2e
 	if tested := len(recipes) + len(recipesWithServers) + len(recipesWithTargets); len(pages) != tested {
 		t.Fatalf("%d recipes are tested of %s", tested, strings.Join(pages, ", "))
 	}
