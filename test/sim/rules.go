@@ -236,6 +236,11 @@ func (k *checker) granted(p *proposal, o *gate.Outcome, ev *gate.Event, newToken
 		k.holds = slices.Delete(k.holds, i, i+1)
 	}
 	k.checkExclusion(&h, &asked, moved)
+	k.addHold(h)
+}
+
+// addHold lists h. Its run may then go ahead of the requests that wait for it (rule 5).
+func (k *checker) addHold(h hold) {
 	k.holds = append(k.holds, h)
 	for i := range k.requests {
 		k.requests[i].holder = k.requests[i].holder || k.requests[i].isPartOf(h.run)

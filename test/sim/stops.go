@@ -275,6 +275,7 @@ func (k *checker) keep(o *gate.Outcome, ev *gate.Event) {
 	h.session, h.token, h.kept, h.keepFor = 0, ev.Token, true, 0
 	k.token, k.runOf[h.token] = h.token, h.run
 	k.setEnd(&h, o, h.token, ev.At, length)
-	k.holds, k.keptTokens[h.token] = append(k.holds, h), true
+	k.addHold(h)
+	k.keptTokens[h.token] = true
 	k.w.stats.Kept++
 }
