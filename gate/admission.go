@@ -55,6 +55,9 @@ func (t *Table) admitIfDue(r *Request) (isAdmitted bool) {
 	if !r.Deferred || t.requestOf(r.Owner()) != nil || !t.has(duplicateLooksAreCharged) {
 		return false
 	}
+	if slices.Contains(t.woken.runs, r.Owner()) { // an older one may have become due since the task passed it
+		return false
+	}
 	t.budget.chargeAdmission(r)
 	isAdmitted = t.isAdmissible(r)
 	if isAdmitted {
