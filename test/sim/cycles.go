@@ -72,7 +72,8 @@ func (k *checker) runsInTheWay(x *request, onlyCertain bool) (runs []string) {
 		isSlot := func(other hold) bool { return other.want.Name == h.want.Name && other.limit > 1 }
 		blocks := func(w gate.Want) bool {
 			competesForSlot := !onlyCertain && w.Name == h.want.Name && (x.limit > 1 || slices.ContainsFunc(k.holds, isSlot))
-			return (conflict(h.want, w) || competesForSlot) && !x.passes(h, w) && !k.reenters(x, w)
+			excludes := conflict(h.want, w) && !x.passes(h, w) // a hold that is passed still has its slot
+			return (excludes || competesForSlot) && !k.reenters(x, w)
 		}
 		if slices.ContainsFunc(wants, blocks) {
 			runs = append(runs, h.run)
