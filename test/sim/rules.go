@@ -389,6 +389,10 @@ func (k *checker) left(p *proposal, o *gate.Outcome, ev *gate.Event) {
 	}
 	if op, ok := p.cmd.Op.(*gate.Expire); ok && slices.Contains(op.Requests, ev.Request) {
 		k.checkTimer(p, gate.RequestWait, ev.Request)
+		if r := resultOf(o, ev.Request); r != nil && r.Code == gate.Occupied { // each wait times out in a step of its own
+			k.admitDeferred()
+			defer k.admitDeferred()
+		}
 	}
 	k.checkWithdrawal(p.cmd, k.request(ev.Request), resultOf(o, ev.Request))
 	k.removeRequest(ev.Request)
